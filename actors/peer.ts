@@ -16,11 +16,11 @@ import type { DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
 import { createState } from '../cluster/state/state.ts';
 import type { State } from '../cluster/state/state.ts';
 import { decodeState } from '../cluster/state/snapshot.ts';
-import { createCore } from './peer/core.ts';
-import type { PeerConfig } from './peer/core.ts';
+import { createCore } from './core/core.ts';
+import type { PeerConfig } from './core/core.ts';
 import { createParts } from './peer/parts.ts';
-import { incarnationFact } from './peer/runs.ts';
-import type { PeerStatus } from './peer/status.ts';
+import { incarnationFact } from './core/runs.ts';
+import type { PeerStatus } from './serving/status.ts';
 import { startRoot } from './root.ts';
 
 /** Why a peer stops that was told to. */

@@ -9,9 +9,9 @@
 import { begunWith } from '../cluster/state/query.ts';
 import type { Op } from '../cluster/state/types.ts';
 import type { Term } from '../cluster/ids.ts';
-import { createOp, newborn, resources, updateOp } from '../cluster/api/objects.ts';
-import type { KubeEvent, KubeObject, ObjectReference } from '../cluster/api/types.ts';
-import { rfc3339 } from '../cluster/api/time.ts';
+import { createOp, newborn, resources, updateOp } from '../cluster/objects/objects.ts';
+import type { KubeEvent, KubeObject, ObjectReference } from '../cluster/objects/types.ts';
+import { rfc3339 } from '../cluster/objects/time.ts';
 import { limits } from '../cluster/limits.ts';
 import { hashText } from '../cluster/random.ts';
 import type { PeerServices, SubmitOutcome } from './services.ts';

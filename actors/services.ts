@@ -9,7 +9,7 @@ import type { Op, Outcome, Refusal } from '../cluster/state/types.ts';
 import type { State } from '../cluster/state/state.ts';
 import type { Beat, Liveness } from '../cluster/gossip/types.ts';
 import type { RuntimeUsage } from '../cluster/usage.ts';
-import type { Callouts } from './peer/callouts.ts';
+import type { Callouts } from './core/callouts.ts';
 
 /**
  * `Unavailable`: nobody could append it in time; `uncertain`: it may have been applied, or still be;

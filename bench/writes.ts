@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster, TestPeer } from '../test/e2e/cluster.ts';
-import type { ConfigMap } from '../cluster/api/types.ts';
+import type { ConfigMap } from '../cluster/objects/types.ts';
 import { configMap } from './load.ts';
 import { connectRest, endpointOf } from './rest.ts';
 import type { RestAnswer, RestConnection } from './rest.ts';

@@ -1,8 +1,8 @@
 // Every bound in the system, with its unit and its reason. Nothing else may be unbounded.
 
-import { calloutLimits } from './api/callout/limits.ts';
-import { expressionLimits } from './api/cel/limits.ts';
-import { wireLimits } from './wire/limits.ts';
+import { calloutLimits } from './limits/callouts.ts';
+import { expressionLimits } from './limits/expressions.ts';
+import { wireLimits } from './limits/wire.ts';
 
 export const limits = {
   // ── log ──────────────────────────────────────────────────────────────────────────────────────────────

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { authorityName, peerSecrets } from '../cluster/api/access/authority.ts';
 import { foundingKeys, tokenKeysResource } from '../cluster/api/access/keys.ts';
-import type { FoundingObject } from '../actors/peer/core.ts';
+import type { FoundingObject } from '../actors/core/core.ts';
 import { issueClient, issueServing } from './http/certificates.ts';
 import type { KeyPair } from './http/certificates.ts';
 import type { Settings } from './settings.ts';

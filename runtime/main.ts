@@ -13,8 +13,8 @@ import { bootstrapRecovery } from '../cluster/log/log.ts';
 import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
 import { createPeer } from '../actors/peer.ts';
 import type { Lifecycle, Peer } from '../actors/peer.ts';
-import type { PeerConfig } from '../actors/peer/core.ts';
-import { leftReason } from '../actors/peer/departures.ts';
+import type { PeerConfig } from '../actors/core/core.ts';
+import { leftReason } from '../actors/membership/departures.ts';
 import {
   adminCertificate, authorityObject, keepAuthority, readAuthority, servingCertificate, tokenKeysObject,
 } from './authority.ts';

@@ -1,7 +1,7 @@
 // Canaries: bugs put into one run on purpose, so that it is known that the oracles sing.
 // They are made of the simulator's own ports; the core has no switch for any of them.
 
-import type { KubeObject } from '../cluster/api/types.ts';
+import type { KubeObject } from '../cluster/objects/types.ts';
 import type { ObjectKey } from '../cluster/ids.ts';
 import { place } from '../cluster/state/indexes.ts';
 import { everything } from '../cluster/state/query.ts';

@@ -8,7 +8,7 @@
 // takes another's place has its number.
 
 import { createRandom, hash32, hashText } from '../cluster/random.ts';
-import type { PeerConfig } from '../actors/peer/core.ts';
+import type { PeerConfig } from '../actors/core/core.ts';
 import { drawCore } from './core.ts';
 import { drawClass, drawWorld } from './faults/draw.ts';
 import type { ClockFault } from './ports/clock.ts';

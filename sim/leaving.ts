@@ -4,7 +4,7 @@
 // of it, because it was down or cut off, is stopped by whoever looks after it.
 
 import { objectKey } from '../cluster/ids.ts';
-import { resources } from '../cluster/api/objects.ts';
+import { resources } from '../cluster/objects/objects.ts';
 import type { LogMember } from '../cluster/log/types.ts';
 import { get } from '../cluster/state/query.ts';
 import { createRandom, hash32 } from '../cluster/random.ts';

@@ -14,7 +14,7 @@ import type {
 import { createRandom, hash32 } from '../cluster/random.ts';
 import { createPeer } from '../actors/peer.ts';
 import type { Lifecycle, Peer } from '../actors/peer.ts';
-import type { PeerConfig } from '../actors/peer/core.ts';
+import type { PeerConfig } from '../actors/core/core.ts';
 import type { Canary } from './canary.ts';
 import { spoilDisk } from './canary.ts';
 import type { Checker } from './check/checker.ts';

@@ -1,7 +1,7 @@
 // One run: a world under its plan, with users, through chaos, healing and silence, to a verdict.
 
 import { splitKey } from '../cluster/ids.ts';
-import { resources } from '../cluster/api/objects.ts';
+import { resources } from '../cluster/objects/objects.ts';
 import { digestOf } from '../cluster/state/digest.ts';
 import type { Canary } from './canary.ts';
 import { unsettled } from './check/convergence.ts';

@@ -5,10 +5,10 @@
 // What always holds: oracles look on as in every run, save that peers share what they would each work out
 // alike (`ports/once.ts`); the result but for real times is a function of the options.
 
-import { isReady } from '../cluster/api/conditions.ts';
+import { isReady } from '../cluster/objects/conditions.ts';
 import { assert } from '../cluster/assert.ts';
-import { resources } from '../cluster/api/objects.ts';
-import type { Node, Pod } from '../cluster/api/types.ts';
+import { resources } from '../cluster/objects/objects.ts';
+import type { Node, Pod } from '../cluster/objects/types.ts';
 import { createRandom, hash32 } from '../cluster/random.ts';
 import { list } from '../cluster/state/query.ts';
 import type { FaultPlan } from './faults.ts';

@@ -6,7 +6,7 @@
 // What always holds: what they ask for in the end fits the machines, even while a rollout has pods to spare,
 // so that everything wanted can come about once faults are over.
 
-import type { KubeObject, Pod } from '../cluster/api/types.ts';
+import type { KubeObject, Pod } from '../cluster/objects/types.ts';
 import { assert } from '../cluster/assert.ts';
 import { createRandom, hash32, hashText } from '../cluster/random.ts';
 import { leaderOf } from './losing.ts';

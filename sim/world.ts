@@ -7,7 +7,7 @@ import { votersFor } from '../cluster/log/voters.ts';
 import type { LogMember } from '../cluster/log/types.ts';
 import type { PeerEvent } from '../cluster/ports.ts';
 import { toldReason } from '../actors/peer.ts';
-import { leftReason } from '../actors/peer/departures.ts';
+import { leftReason } from '../actors/membership/departures.ts';
 import { digestOf } from '../cluster/state/digest.ts';
 import { createRandom, hash32, hashText } from '../cluster/random.ts';
 import { spoilState } from './canary.ts';

@@ -11,11 +11,11 @@ import type {
   ClientsEvent, ContainersEvent, DiskRecovery, LogDiskEvent, NetworkEvent, OutboundEvent,
 } from '../../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
-import type { Core, Timers } from './core.ts';
-import { committedFact, joinedFact } from './consensus.ts';
+import type { Core, Timers } from '../core/core.ts';
+import { committedFact, joinedFact } from '../replication/consensus.ts';
 import { announceReadiness, createHub, describeLog, follow, send, settle, statusOf } from './hub.ts';
 import type { Hub, HubHooks } from './hub.ts';
-import type { PeerStatus } from './status.ts';
+import type { PeerStatus } from '../serving/status.ts';
 
 export interface Parts {
   /** The incarnation is durable: begin to speak. */

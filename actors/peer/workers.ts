@@ -11,16 +11,16 @@ import type { ContainersEvent } from '../../cluster/ports.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
 import type { PeerId } from '../../cluster/ids.ts';
-import { createKubelet } from '../kubelet/kubelet.ts';
-import type { Kubelet, KubeletFigures } from '../kubelet/kubelet.ts';
-import type { UsageDone } from '../kubelet/usage.ts';
-import { createLeaderActors } from '../leader.ts';
-import type { LeaderActors, LeaderFigures } from '../leader.ts';
+import { createKubelet } from '../agents/kubelet/kubelet.ts';
+import type { Kubelet, KubeletFigures } from '../agents/kubelet/kubelet.ts';
+import type { UsageDone } from '../agents/kubelet/usage.ts';
+import { createLeaderActors } from '../leader/leader.ts';
+import type { LeaderActors, LeaderFigures } from '../leader/leader.ts';
 import { createRecorder } from '../recorder.ts';
-import { createServiceActor } from '../service/machine.ts';
+import { createServiceActor } from '../agents/service/machine.ts';
 import type { PeerServices } from '../services.ts';
-import type { RoleView } from './consensus.ts';
-import type { Core } from './core.ts';
+import type { RoleView } from '../replication/consensus.ts';
+import type { Core } from '../core/core.ts';
 
 export interface Workers {
   /** The state is caught up with the cluster: pods may be run. */

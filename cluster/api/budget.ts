@@ -10,13 +10,13 @@
 import { limits } from '../limits.ts';
 import { list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
-import { conditionOf, withCondition } from './conditions.ts';
-import { resources } from './objects.ts';
-import { matchesSelector } from './selector.ts';
+import { conditionOf, withCondition } from '../objects/conditions.ts';
+import { resources } from '../objects/objects.ts';
+import { matchesSelector } from '../objects/selector.ts';
 import { problem } from './status.ts';
 import type { Problem } from './status.ts';
-import { rfc3339 } from './time.ts';
-import type { Condition, KubeObject, LabelSelector } from './types.ts';
+import { rfc3339 } from '../objects/time.ts';
+import type { Condition, KubeObject, LabelSelector } from '../objects/types.ts';
 
 export interface BudgetStatus {
   readonly observedGeneration?: number;

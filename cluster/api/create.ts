@@ -14,7 +14,7 @@ import type { Owning } from './apply/owners.ts';
 import { parseBody } from './body.ts';
 import type { JsonObject } from './body.ts';
 import { clientMetadata, generatedName, metadataOf, validateMetadata } from './metadata.ts';
-import { newborn } from './objects.ts';
+import { newborn } from '../objects/objects.ts';
 import type { ApiResult } from './request.ts';
 import { idleWarnings } from './resources/unsupported.ts';
 import type { ResourceRoute } from './route.ts';
@@ -23,7 +23,7 @@ import {
   alreadyExists, badRequest, forbidden, fromRefusal, invalid, isProblem, problemResponse, withWarnings,
 } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, ObjectMeta, StatusCause } from './types.ts';
+import type { KubeObject, ObjectMeta, StatusCause } from '../objects/types.ts';
 import {
   answered, decodeStrictly, fitted, namespaceProblem, objectResponse, warningsOf, writeOptions,
 } from './write.ts';

@@ -13,7 +13,7 @@ import type { Json, JsonObject, ParsedBody } from './body.ts';
 import type { ObjectSchema, Schema } from './resource.ts';
 import { badRequest } from './status.ts';
 import type { Problem } from './status.ts';
-import { canonicalTime } from './time.ts';
+import { canonicalTime } from '../objects/time.ts';
 
 export type FieldValidation = 'Strict' | 'Warn' | 'Ignore';
 

@@ -7,10 +7,10 @@
 
 import type { ResourceName } from '../ids.ts';
 import type { Op } from '../state/types.ts';
-import { deleteOp, updateOp } from './objects.ts';
+import { deleteOp, updateOp } from '../objects/objects.ts';
 import { resourceByKind } from './resources/index.ts';
-import { parseTime, rfc3339 } from './time.ts';
-import type { KubeObject, Namespace } from './types.ts';
+import { parseTime, rfc3339 } from '../objects/time.ts';
+import type { KubeObject, Namespace } from '../objects/types.ts';
 
 export const foregroundFinalizer = 'foregroundDeletion';
 export const orphanFinalizer = 'orphan';

@@ -12,11 +12,11 @@ import type { Op } from '../state/types.ts';
 import { admission, validate } from './admission/chain.ts';
 import { isObject } from './body.ts';
 import { budgetProblem, budgetsOf, sparesUnhealthy, stillProcessed, withoutOne } from './budget.ts';
-import { disrupted, isReady } from './conditions.ts';
+import { disrupted, isReady } from '../objects/conditions.ts';
 import { deletion } from './deletion.ts';
 import { schemaOf } from './kinds/schema.ts';
 import { metadataOf } from './metadata.ts';
-import { resources, updateOp } from './objects.ts';
+import { resources, updateOp } from '../objects/objects.ts';
 import { respond } from './output.ts';
 import { deleteOptions } from './remove.ts';
 import type { DeleteOptions } from './remove.ts';
@@ -25,7 +25,7 @@ import {
   badRequest, conflict, fromRefusal, invalid, isProblem, notFound, problem, problemResponse,
 } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, Pod } from './types.ts';
+import type { KubeObject, Pod } from '../objects/types.ts';
 import { otherNamespace } from './update.ts';
 import { answered, decodeBelow } from './write.ts';
 import type { Writing } from './write.ts';

@@ -9,13 +9,13 @@ import { stringify } from 'yaml';
 import { compareText, lowerBound } from '../state/order.ts';
 import { unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
-import { jsonOf, jsonOnce } from './encoded.ts';
+import { jsonOf, jsonOnce } from '../objects/encoded.ts';
 import { apiVersionOf, columnsText, headersOf, partialText, rowText, tableKind } from './output.ts';
 import type { Form, ListMeta } from './output.ts';
 import type { ApiResponse, Slices } from './request.ts';
 import type { Resource } from './resource.ts';
 import { viewOf } from './storage.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 export interface Listing {
   /** In the order of their places. */

@@ -10,8 +10,8 @@ import type { Query } from './query.ts';
 import type { ApiResult } from './request.ts';
 import { badRequest, invalid, isProblem, notFound } from './status.ts';
 import type { Problem } from './status.ts';
-import { parseTime } from './time.ts';
-import type { Pod, StatusCause } from './types.ts';
+import { parseTime } from '../objects/time.ts';
+import type { Pod, StatusCause } from '../objects/types.ts';
 import type { Writing } from './write.ts';
 
 export function podLogs({ route, state, query, context }: Writing): ApiResult | Problem {

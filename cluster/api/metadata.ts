@@ -4,12 +4,12 @@
 
 import { limits } from '../limits.ts';
 import type { JsonObject } from './body.ts';
-import { labelKeyError, nameError } from './names.ts';
+import { labelKeyError, nameError } from '../objects/names.ts';
 import type { Resource } from './resource.ts';
 import { validateAnnotations, validateLabels } from './resources/names.ts';
 import { forbidden, invalid, required, sameJson, tooLong } from './resources/validate.ts';
 import type { Errors } from './resources/validate.ts';
-import type { KubeObject, ObjectMeta, StatusCause } from './types.ts';
+import type { KubeObject, ObjectMeta, StatusCause } from '../objects/types.ts';
 
 /** Finalizers that need no domain before their name. */
 const standardFinalizers = ['orphan', 'foregroundDeletion', 'kubernetes'];

@@ -14,11 +14,11 @@ import { objectKey } from '../ids.ts';
 import { hash32, hashText } from '../random.ts';
 import { get, list } from '../state/query.ts';
 import { placeOf } from './listing.ts';
-import { resources } from './objects.ts';
+import { resources } from '../objects/objects.ts';
 import type { ApiContext } from './request.ts';
 import type { ResourceRoute } from './route.ts';
-import { rfc3339 } from './time.ts';
-import type { KubeObject, Lease, Node } from './types.ts';
+import { rfc3339 } from '../objects/time.ts';
+import type { KubeObject, Lease, Node } from '../objects/types.ts';
 import type { Writing } from './write.ts';
 
 export const nodeLeaseNamespace = 'kube-node-lease';

@@ -8,14 +8,14 @@
 import { stringify } from 'yaml';
 import { limits } from '../limits.ts';
 import { unreachable } from '../assert.ts';
-import { jsonOf, jsonOnce } from './encoded.ts';
+import { jsonOf, jsonOnce } from '../objects/encoded.ts';
 import { flag } from './query.ts';
 import type { Query } from './query.ts';
 import type { ApiRequest, ApiResponse } from './request.ts';
 import type { Resource } from './resource.ts';
 import { notAcceptable } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 export interface Form {
   readonly as: 'object' | 'Table' | 'PartialObjectMetadata';

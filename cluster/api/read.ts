@@ -17,12 +17,12 @@ import type { Query } from './query.ts';
 import type { ApiResponse, Only } from './request.ts';
 import type { Resource } from './resource.ts';
 import type { ResourceRoute } from './route.ts';
-import { labelOf, matchesRequirements, parseFieldSelector, parseLabelSelector } from './selector.ts';
-import type { FieldTerm } from './selector.ts';
+import { labelOf, matchesRequirements, parseFieldSelector, parseLabelSelector } from '../objects/selector.ts';
+import type { FieldTerm } from '../objects/selector.ts';
 import { badRequest, expired, invalid, isProblem, notFound, tooLargeRevision } from './status.ts';
 import type { Problem } from './status.ts';
 import { viewOf } from './storage.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { objectResponse } from './write.ts';
 import type { Writing } from './write.ts';
 

@@ -7,7 +7,7 @@ import { resourceName } from '../ids.ts';
 import type { ResourceName } from '../ids.ts';
 import { list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import type { Resource } from './resource.ts';
 import { servedKinds } from './custom/served.ts';
 import { measuredKinds, resourceTable } from './resources/index.ts';

@@ -16,7 +16,7 @@ import { isWanted, Wanted } from './callout/call.ts';
 import type { Callout } from './callout/call.ts';
 import { deletion } from './deletion.ts';
 import type { Propagation } from './deletion.ts';
-import { jsonOnce } from './encoded.ts';
+import { jsonOnce } from '../objects/encoded.ts';
 import { respond } from './output.ts';
 import { wholeNumber } from './query.ts';
 import type { Query } from './query.ts';
@@ -27,7 +27,7 @@ import {
 } from './status.ts';
 import type { Problem } from './status.ts';
 import { viewOf } from './storage.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { answered, objectResponse, unsupportedOption, writeOptions } from './write.ts';
 import type { Writing } from './write.ts';
 

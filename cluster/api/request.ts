@@ -10,7 +10,7 @@ import type { UsageFound, UsageWanted } from '../usage.ts';
 import type { OutboundRequest } from '../ports.ts';
 import type { Address, Answers, Callout } from './callout/call.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 export interface UserInfo {
   readonly name: string;

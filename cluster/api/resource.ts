@@ -6,7 +6,7 @@ import type { ParsedBody } from './body.ts';
 import type { Conformed } from './decode.ts';
 import type { UserInfo } from './request.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, StatusCause } from './types.ts';
+import type { KubeObject, StatusCause } from '../objects/types.ts';
 
 /**
  * The shape of a field. It drives decoding (wrong types are 400, unknown fields are warned of or refused),

@@ -6,7 +6,7 @@ import { splitKey } from '../ids.ts';
 import type { ResourceName } from '../ids.ts';
 import type { Refusal } from '../state/types.ts';
 import type { ApiResponse } from './request.ts';
-import type { Status, StatusCause } from './types.ts';
+import type { Status, StatusCause } from '../objects/types.ts';
 
 /** A class, so that nothing that a client sends can pass for one. */
 export class Problem {

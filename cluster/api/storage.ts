@@ -9,7 +9,7 @@
 
 import { apiVersionOf } from './output.ts';
 import type { Resource } from './resource.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 const views = new WeakMap<Resource, WeakMap<KubeObject, KubeObject>>();
 

@@ -16,7 +16,7 @@ import { everyValue, flag } from './query.ts';
 import type { ApiRequest, ApiResult, StreamsRequest } from './request.ts';
 import { badRequest, isProblem, notFound } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, Pod } from './types.ts';
+import type { KubeObject, Pod } from '../objects/types.ts';
 import type { Writing } from './write.ts';
 
 export function podStreams(writing: Writing, kind: StreamsRequest['kind']): ApiResult | Problem {

@@ -13,7 +13,7 @@ import type { Json, JsonObject } from './body.ts';
 import { conform } from './decode.ts';
 import { schemaOf } from './kinds/schema.ts';
 import { metadataOf, withGeneration } from './metadata.ts';
-import { expectSame, resources } from './objects.ts';
+import { expectSame, resources } from '../objects/objects.ts';
 import { objectText, respond } from './output.ts';
 import type { ApiResponse, ApiResult } from './request.ts';
 import type { Resource } from './resource.ts';
@@ -24,8 +24,8 @@ import {
   staleObject, success,
 } from './status.ts';
 import type { Problem } from './status.ts';
-import { rfc3339 } from './time.ts';
-import type { Condition, KubeObject, ObjectMeta, Pod } from './types.ts';
+import { rfc3339 } from '../objects/time.ts';
+import type { Condition, KubeObject, ObjectMeta, Pod } from '../objects/types.ts';
 import { patched } from './update.ts';
 import { answered, currentObject, decodeAs, objectResponse, updateCommand, writeOptions } from './write.ts';
 import type { Writing } from './write.ts';

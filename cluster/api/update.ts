@@ -25,7 +25,7 @@ import {
   withWarnings,
 } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, ObjectMeta, StatusCause } from './types.ts';
+import type { KubeObject, ObjectMeta, StatusCause } from '../objects/types.ts';
 import {
   answered, currentObject, decodeAs, decodeStrictly, objectResponse, sizeProblem, strictMessage,
   updateCommand, warningsOf, writeOptions,

@@ -8,18 +8,18 @@ import { nodeName, objectKey } from '../ids.ts';
 import type { NodeName, ResourceName } from '../ids.ts';
 import { get, list } from '../state/query.ts';
 import type { NodeUsage, PodUsage, Usage, UsageFound } from '../usage.ts';
-import { resources } from './objects.ts';
+import { resources } from '../objects/objects.ts';
 import { listOf } from './listing.ts';
 import { objectText, respond } from './output.ts';
-import { formatQuantity } from './quantity.ts';
+import { formatQuantity } from '../objects/quantity.ts';
 import { filterOf } from './read.ts';
 import type { ApiResponse, ApiResult } from './request.ts';
 import type { Column } from './resource.ts';
 import type { NodeMetrics, PodMetrics } from './resources/metrics.ts';
 import { isProblem, notFound, problemResponse } from './status.ts';
 import type { Problem } from './status.ts';
-import { goDuration, rfc3339 } from './time.ts';
-import type { KubeObject, Node, Pod } from './types.ts';
+import { goDuration, rfc3339 } from '../objects/time.ts';
+import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import type { Writing } from './write.ts';
 
 export function measuredObjects(writing: Writing): ApiResult | Problem {

@@ -20,7 +20,7 @@ import type { Resource } from './resource.ts';
 import { expired, isProblem, notAcceptable } from './status.ts';
 import type { Problem } from './status.ts';
 import { viewOf } from './storage.ts';
-import type { KubeObject } from './types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import type { Writing } from './write.ts';
 
 /** `lasts`: the state holds this very object. */

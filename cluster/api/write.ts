@@ -15,9 +15,9 @@ import type { JsonObject, ParsedBody } from './body.ts';
 import { conform } from './decode.ts';
 import type { FieldValidation } from './decode.ts';
 import { withoutOwners } from './metadata.ts';
-import { isPrintable } from './names.ts';
-import { expectSame, resources } from './objects.ts';
-import { jsonOnce } from './encoded.ts';
+import { isPrintable } from '../objects/names.ts';
+import { expectSame, resources } from '../objects/objects.ts';
+import { jsonOnce } from '../objects/encoded.ts';
 import { apiVersionOf, objectText, respond } from './output.ts';
 import type { Form } from './output.ts';
 import type { Query } from './query.ts';
@@ -32,7 +32,7 @@ import {
   tooLarge,
 } from './status.ts';
 import type { Problem } from './status.ts';
-import type { KubeObject, Namespace, StatusCause } from './types.ts';
+import type { KubeObject, Namespace, StatusCause } from '../objects/types.ts';
 
 /** A request to a resource, with everything that its answer may depend on. */
 export interface Writing {

@@ -8,7 +8,7 @@
 import { assert } from '../assert.ts';
 import { hashText } from '../random.ts';
 import type { ObjectKey } from '../ids.ts';
-import type { Service, ServicePort } from '../api/types.ts';
+import type { Service, ServicePort } from '../objects/types.ts';
 import { invalid } from './refusals.ts';
 import { Tree } from './tree.ts';
 import type { Refusal } from './types.ts';

@@ -4,8 +4,8 @@
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
 // a kubelet nor a routing table need look at.
 
-import { resources, serviceNameLabel } from '../api/objects.ts';
-import type { Pod } from '../api/types.ts';
+import { resources, serviceNameLabel } from '../objects/objects.ts';
+import type { Pod } from '../objects/types.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import type { Change } from './types.ts';

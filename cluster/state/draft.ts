@@ -6,8 +6,8 @@
 import { splitKey, uid } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { unreachable } from '../assert.ts';
-import { resources } from '../api/objects.ts';
-import type { KubeObject, Namespace, Service } from '../api/types.ts';
+import { resources } from '../objects/objects.ts';
+import type { KubeObject, Namespace, Service } from '../objects/types.ts';
 import { allocate, claimed, released } from './allocate.ts';
 import type { Allocations } from './allocate.ts';
 import { chargesFor } from './quota.ts';

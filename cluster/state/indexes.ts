@@ -3,9 +3,9 @@
 
 import { splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
-import { forget } from '../api/encoded.ts';
-import { controllerOf, resources } from '../api/objects.ts';
-import type { KubeObject, Pod, Service } from '../api/types.ts';
+import { forget } from '../objects/encoded.ts';
+import { controllerOf, resources } from '../objects/objects.ts';
+import type { KubeObject, Pod, Service } from '../objects/types.ts';
 import { claimed, released } from './allocate.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';

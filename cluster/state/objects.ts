@@ -6,7 +6,7 @@
 
 import { objectKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { Tree } from './tree.ts';
 
 export interface Keyed { readonly key: ObjectKey; readonly object: KubeObject }

@@ -4,7 +4,7 @@
 // What always holds: what comes out says the same as what went in; nothing depends on what was seen before
 // but which parts are the same in memory.
 
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { limits } from '../limits.ts';
 
 type Node = Readonly<Record<string, unknown>>;

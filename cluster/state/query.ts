@@ -3,8 +3,8 @@
 // changes.
 
 import type { ObjectKey, ResourceName, Revision } from '../ids.ts';
-import { controllerOf, keyOf } from '../api/objects.ts';
-import type { KubeObject, Pod } from '../api/types.ts';
+import { controllerOf, keyOf } from '../objects/objects.ts';
+import type { KubeObject, Pod } from '../objects/types.ts';
 import { orphansOf } from './indexes.ts';
 import type { Keyed, Objects } from './objects.ts';
 import { contentsOf } from './state.ts';

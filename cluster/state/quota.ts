@@ -9,10 +9,10 @@
 
 import { splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
-import { keyOf, resources } from '../api/objects.ts';
-import { charge, closedLedger, openLedger } from '../api/quota/ledger.ts';
-import type { Ledger, Moved, ResourceQuota } from '../api/quota/ledger.ts';
-import type { KubeObject } from '../api/types.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import { charge, closedLedger, openLedger } from '../objects/quota/ledger.ts';
+import type { Ledger, Moved, ResourceQuota } from '../objects/quota/ledger.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { nameOf } from './refusals.ts';
 import { list } from './query.ts';
 import type { State } from './state.ts';

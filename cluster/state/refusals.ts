@@ -3,7 +3,7 @@
 
 import { splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import type { Expectation, Refusal } from './types.ts';
 
 export function notFound(key: ObjectKey): Refusal {

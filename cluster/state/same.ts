@@ -1,6 +1,6 @@
 // Whether a write changes anything: deep equality of two objects, their resourceVersion aside.
 
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 /** As Kubernetes' store decides whether an update is worth a new resourceVersion. */
 export function sameObject(a: KubeObject, b: KubeObject): boolean {

@@ -6,8 +6,8 @@
 
 import { revision, term } from '../ids.ts';
 import type { ObjectKey, Revision, Term } from '../ids.ts';
-import { jsonOnce } from '../api/encoded.ts';
-import type { KubeObject } from '../api/types.ts';
+import { jsonOnce } from '../objects/encoded.ts';
+import type { KubeObject } from '../objects/types.ts';
 import { eachTime } from '../ports.ts';
 import type { OncePort } from '../ports.ts';
 import { parseCidr } from './allocate.ts';

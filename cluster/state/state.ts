@@ -7,7 +7,7 @@
 
 import { revision, term } from '../ids.ts';
 import type { Revision, Term } from '../ids.ts';
-import type { Pod } from '../api/types.ts';
+import type { Pod } from '../objects/types.ts';
 import { createAllocations } from './allocate.ts';
 import type { Allocations } from './allocate.ts';
 import { Changes } from './changes.ts';

@@ -3,7 +3,7 @@
 // what it does to the state is decided by `apply.ts` alone, from the command and the state, nothing else.
 
 import type { Index, ObjectKey, PeerId, Revision, Term, Uid } from '../ids.ts';
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import type { Concerns } from './concerns.ts';
 
 /**

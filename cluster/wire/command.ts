@@ -9,7 +9,7 @@ import { isDeeper } from '../depth.ts';
 import { revision, uid } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { KubeObject } from '../api/types.ts';
+import type { KubeObject } from '../objects/types.ts';
 import type { Command, CommandId, Expectation, Op } from '../state/types.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';

@@ -5,7 +5,7 @@
 
 import { InvalidArgumentError as WrongCall } from 'commander';
 import { isIP, isIPv4 } from 'node:net';
-import { quantityMilli, quantityValue } from '../../cluster/api/quantity.ts';
+import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
 
 /** The call is wrong, whatever the machine and the cluster are like: exit code 2. */
 export { WrongCall };

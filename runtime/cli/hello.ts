@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
 import { fileURLToPath } from 'node:url';
-import type { Deployment, KubeObject, Node, Service } from '../../cluster/api/types.ts';
+import type { Deployment, KubeObject, Node, Service } from '../../cluster/objects/types.ts';
 import { openClient } from './client.ts';
 import type { Client } from './client.ts';
 import type { Progress } from './progress.ts';

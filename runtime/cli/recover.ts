@@ -5,8 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import pc from 'picocolors';
-import type { PeerStatus } from '../../actors/peer/status.ts';
-import type { Node } from '../../cluster/api/types.ts';
+import type { PeerStatus } from '../../actors/serving/status.ts';
+import type { Node } from '../../cluster/objects/types.ts';
 import { agreed } from './ask.ts';
 import { openClient } from './client.ts';
 import type { Client, ClientFlags } from './client.ts';

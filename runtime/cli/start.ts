@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
-import { leftReason } from '../../actors/peer/departures.ts';
+import { leftReason } from '../../actors/membership/departures.ts';
 import { parseToken } from '../../cluster/join.ts';
 import { maxSizeMBDefault } from '../audit.ts';
 import type { AuditSettings } from '../audit.ts';

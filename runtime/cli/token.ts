@@ -4,8 +4,8 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseToken, secretFromToken, tokenFromSecret } from '../../cluster/join.ts';
-import type { Secret } from '../../cluster/api/types.ts';
-import { humanDuration } from '../../cluster/api/time.ts';
+import type { Secret } from '../../cluster/objects/types.ts';
+import { humanDuration } from '../../cluster/objects/time.ts';
 import { WrongCall } from './arguments.ts';
 import { openClient } from './client.ts';
 import type { Client, ClientFlags } from './client.ts';

@@ -21,7 +21,7 @@ import { commandLine, imageId, refusal } from './process/image.ts';
 import type { Builtins } from './process/image.ts';
 import { createLogReader } from './process/logs.ts';
 import type { LogReader } from './process/logs.ts';
-import { ownIdentity } from './process/proc.ts';
+import { ownIdentity } from './proc.ts';
 import { openRecords, recordId, sandboxFact } from './process/record.ts';
 import type { SandboxRecord } from './process/record.ts';
 import { findTools, peerFile, writeShim } from './process/shim.ts';

@@ -3,8 +3,8 @@
 // and no container is made for a pod whose end is written down.
 
 import { objectKey, splitKey } from '../../cluster/ids.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { RuntimeCall } from '../../cluster/ports.ts';
 import { dependents, get, objectsInNamespace } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -4,7 +4,7 @@
 // must have an order that explains every answer, whatever revisions say (`linearizability.ts`).
 
 import type { ObjectKey } from '../../cluster/ids.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { History } from './history.ts';
 import { checkLinearizable } from './linearizability.ts';
 import type { Operation, Timed } from './linearizability.ts';

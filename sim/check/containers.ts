@@ -1,8 +1,8 @@
 // Oracles of what truly runs, judged from the simulated machines and not from what the API says.
 
 import { objectKey } from '../../cluster/ids.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';

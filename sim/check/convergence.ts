@@ -3,13 +3,13 @@
 // named. What always holds: it only looks, and is asked now and then, not after every event.
 
 import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/deletion.ts';
-import { endOf } from '../../cluster/api/job.ts';
-import type { Job } from '../../cluster/api/job.ts';
-import { resources, serviceNameLabel } from '../../cluster/api/objects.ts';
+import { endOf } from '../../cluster/objects/job.ts';
+import type { Job } from '../../cluster/objects/job.ts';
+import { resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
-} from '../../cluster/api/types.ts';
-import { matchesSelector } from '../../cluster/api/selector.ts';
+} from '../../cluster/objects/types.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
 import type { Route, SandboxFact } from '../../cluster/ports.ts';

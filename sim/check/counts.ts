@@ -3,9 +3,9 @@
 // history.
 
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import { matchesSelector } from '../../cluster/api/selector.ts';
-import type { EndpointSlice, KubeObject, Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
+import type { EndpointSlice, KubeObject, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { Report } from './oracle.ts';

@@ -3,8 +3,8 @@
 // where the node is none any more: then nobody can say when it ends.
 // Source: Kubernetes, "Pod Lifecycle", "Termination of Pods" and "Forced Pod termination".
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';

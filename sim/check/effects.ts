@@ -6,7 +6,7 @@
 
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { splitKey } from '../../cluster/ids.ts';
-import { resources } from '../../cluster/api/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Contents, State } from '../../cluster/state/state.ts';
 import type { Applied, Command, Op } from '../../cluster/state/types.ts';

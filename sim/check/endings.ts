@@ -2,8 +2,8 @@
 // how its containers ended; and who has to go keeps the time that it was given. Judged from the committed
 // history and from what kubelets ask of their runtime.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';

@@ -4,9 +4,9 @@
 // Source: Kubernetes, "Define Environment Variables for a Container", EnvFromSource in the API reference.
 // What always holds: a value that is not worked out here (of the downward API) is not judged.
 
-import { resources } from '../../cluster/api/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { decodeBase64Text } from '../../cluster/api/resources/base64.ts';
-import type { ConfigMap, Container, EnvVar, Pod, Secret } from '../../cluster/api/types.ts';
+import type { ConfigMap, Container, EnvVar, Pod, Secret } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { RuntimeCall } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';

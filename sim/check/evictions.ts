@@ -1,10 +1,10 @@
 // The oracle of evictions, judged from the committed history with arithmetic of its own: between two counts
 // of its controller a disruption budget loses no more healthy pods to evictions than the first one allowed.
 
-import { resources } from '../../cluster/api/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { matchesSelector } from '../../cluster/api/selector.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';

@@ -1,9 +1,9 @@
 // Where a pod could go, by brute force and with arithmetic of its own: every node, every condition, no cache.
 // For the question whether a pod that waits is right to wait.
 
-import { cpuMilli, memoryBytes } from '../../cluster/api/quantity.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod, Taint, Toleration } from '../../cluster/api/types.ts';
+import { cpuMilli, memoryBytes } from '../../cluster/objects/quantity.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod, Taint, Toleration } from '../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { portsClash } from './hostports.ts';

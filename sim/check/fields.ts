@@ -3,8 +3,8 @@
 // spec. Judged from the committed history: each change says what it changed, its command who made it: a fence
 // means the leader's actors, none means a peer for itself or for a client.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Node, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { sameContent } from '../../cluster/canonical.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { PeerId, ResourceName } from '../../cluster/ids.ts';

@@ -3,7 +3,7 @@
 // gone, knows that nothing runs for it any more.
 // Source: Kubernetes, "Garbage Collection", "Foreground cascading deletion".
 
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { dependents, get } from '../../cluster/state/query.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, "Configuration Best Practices" on hostPort, and the API reference of ContainerPort:
 // without a `hostIP` a port is taken on all addresses.
 
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 
 interface HostPort { readonly port: string; readonly ip: string }
 

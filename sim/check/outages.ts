@@ -5,9 +5,9 @@
 // Eviction Policy". Judged from the committed history.
 
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
-import { matchesSelector } from '../../cluster/api/selector.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/log/types.ts';
 import { get, list } from '../../cluster/state/query.ts';

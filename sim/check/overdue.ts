@@ -2,8 +2,8 @@
 // machine knows to be deleted, over, or unknown must end within its grace, as long as nothing keeps the peer
 // from seeing to it. A fault on the machine starts the time anew: so this speaks during the chaos too.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { get } from '../../cluster/state/query.ts';

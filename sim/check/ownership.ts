@@ -3,10 +3,10 @@
 // or another owner still holds, stays. Judged from the committed history, and from the Events in which a
 // controller says what it has done.
 
-import { endOf } from '../../cluster/api/job.ts';
-import type { Job } from '../../cluster/api/job.ts';
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import type { KubeEvent, KubeObject, Node, Pod } from '../../cluster/api/types.ts';
+import { endOf } from '../../cluster/objects/job.ts';
+import type { Job } from '../../cluster/objects/job.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import type { KubeEvent, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { resourceByKind } from '../../cluster/api/resources/index.ts';
 import { objectKey, resourceName, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';

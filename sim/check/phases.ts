@@ -1,7 +1,7 @@
 // What the status of a pod or a node says, for the oracles. What always holds: they read it by themselves, so
 // that a bug in how the product does so can't hide from them.
 
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 
 /** Its containers will not run again. */
 export const isOver = ({ status }: Pod): boolean =>

@@ -2,8 +2,8 @@
 // place for it: cordoned, tainted, without the labels that the pod asks for. How much room there is on it is
 // for `scheduling.ts`. Judged from the committed history.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { closedTo } from './feasible.ts';

@@ -2,9 +2,9 @@
 // not in the log, so whoever may have been on a node, or on the way to it, since it looked is counted there.
 // What always holds: these are upper bounds; an oracle that finds room in spite of them is right.
 
-import { cpuMilli, memoryBytes } from '../../cluster/api/quantity.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { cpuMilli, memoryBytes } from '../../cluster/objects/quantity.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -2,7 +2,7 @@
 // pod that is ready. By brute force, from pods and Services alone.
 // Source: Kubernetes, "Service": "Port definitions", "Multi-port Services".
 
-import type { Pod, Service } from '../../cluster/api/types.ts';
+import type { Pod, Service } from '../../cluster/objects/types.ts';
 import type { Route } from '../../cluster/ports.ts';
 
 type ServicePort = NonNullable<Service['spec']['ports']>[number];

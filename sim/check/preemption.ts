@@ -1,8 +1,8 @@
 // The oracle of pods that have to make room: whoever goes for another goes for one of a higher priority,
 // which waits for a place on that very node. Judged from the committed history.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { Report } from './oracle.ts';

@@ -4,9 +4,9 @@
 // Of pods, those that have ended do not count, and those on their way out may or may not: nobody knows how
 // long they will take.
 
-import type { ResourceQuota } from '../../cluster/api/quota/ledger.ts';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import type { ResourceQuota } from '../../cluster/objects/quota/ledger.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { ResourceName } from '../../cluster/ids.ts';
 import { list } from '../../cluster/state/query.ts';

@@ -3,8 +3,8 @@
 // by pods and by templates: what controllers count proves nothing here.
 // That a release can be taken back is for `users/releaser.ts` to see.
 
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import type { Deployment, Pod, PodTemplateSpec, ReplicaSet } from '../../cluster/api/types.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import type { Deployment, Pod, PodTemplateSpec, ReplicaSet } from '../../cluster/objects/types.ts';
 import { canonicalText } from '../../cluster/canonical.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';

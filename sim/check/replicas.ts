@@ -3,9 +3,9 @@
 // history. What always holds: of its own pods only those that this very leader made are counted, for those it
 // must know.
 
-import { isReady } from '../../cluster/api/conditions.ts';
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import type { Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { isReady } from '../../cluster/objects/conditions.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import type { Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { Term } from '../../cluster/ids.ts';
 import { get, list } from '../../cluster/state/query.ts';

@@ -4,8 +4,8 @@
 // worst.
 // What always holds: containers are told by the id that the runtime gave them.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { ContainerStatus, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { ContainerStatus, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ContainerFact, SandboxFact } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';

@@ -3,8 +3,8 @@
 // allows at once, and under Recreate no version comes while pods of another still run.
 // Source: Kubernetes, "Deployments", "Max Unavailable", "Max Surge" and "Recreate Deployment".
 
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey, Uid } from '../../cluster/ids.ts';
 import { list } from '../../cluster/state/query.ts';

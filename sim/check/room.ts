@@ -2,8 +2,8 @@
 // not given to a pod that matters less, or others would have to go again. Judged from the committed history.
 // What always holds: whoever may have been counted on the node, or on the way to it, is counted here too.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { get, podsOnNode } from '../../cluster/state/query.ts';

@@ -1,9 +1,9 @@
 // Oracles of placement, judged from the committed history with arithmetic of their own: no node holds more
 // than it has, a binding is final, and what carries a fence comes from the leader of that term.
 
-import { cpuMilli, memoryBytes } from '../../cluster/api/quantity.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Container, Node, Pod, ResourceList } from '../../cluster/api/types.ts';
+import { cpuMilli, memoryBytes } from '../../cluster/objects/quantity.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Container, Node, Pod, ResourceList } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/log/types.ts';

@@ -3,7 +3,7 @@
 // What always holds: this is a lower bound, whatever more they knew.
 
 import type { ObjectKey } from '../../cluster/ids.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Entry } from '../../cluster/log/types.ts';
 import type { Command } from '../../cluster/state/types.ts';
 import type { History } from './history.ts';

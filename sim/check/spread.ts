@@ -3,8 +3,8 @@
 // committed history, as each is placed: what was lost or closed later moves nobody.
 // What always holds: a node counts as open only if it was so ever since the scheduler looked.
 
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -6,11 +6,11 @@
 // What always holds: who replaces an object has seen it as it was, so moments before that don't count.
 
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { controllerOf, keyOf, resources, serviceNameLabel } from '../../cluster/api/objects.ts';
-import { matchesSelector } from '../../cluster/api/selector.ts';
+import { controllerOf, keyOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
+import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type {
   Deployment, Endpoints, EndpointSlice, KubeObject, OwnerReference, Pod, ReplicaSet,
-} from '../../cluster/api/types.ts';
+} from '../../cluster/objects/types.ts';
 import { sameContent } from '../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../cluster/ids.ts';

@@ -2,9 +2,9 @@
 // that bears a taint for a while has that while, by the clocks of the leaders that wrote down both its ends.
 // Source: Kubernetes, "Taints and Tolerations", "Taint based Evictions".
 
-import { resources } from '../../cluster/api/objects.ts';
-import { parseTime } from '../../cluster/api/time.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import { parseTime } from '../../cluster/objects/time.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { bears } from './feasible.ts';

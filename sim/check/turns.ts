@@ -3,9 +3,9 @@
 // on until it says that it is complete or has failed, whether or not it has pods just now.
 // Source: Kubernetes, "CronJob", "Concurrency policy".
 
-import { endOf } from '../../cluster/api/job.ts';
-import type { CronJob, Job } from '../../cluster/api/job.ts';
-import { controllerOf, resources } from '../../cluster/api/objects.ts';
+import { endOf } from '../../cluster/objects/job.ts';
+import type { CronJob, Job } from '../../cluster/objects/job.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';

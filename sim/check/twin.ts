@@ -5,10 +5,10 @@
 //
 // What always holds: the twin is a function of the plan and of what was desired; it judges nothing itself.
 
-import { controllerOf, resources, serviceNameLabel } from '../../cluster/api/objects.ts';
+import { controllerOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Namespace, Pod, ReplicaSet, Service,
-} from '../../cluster/api/types.ts';
+} from '../../cluster/objects/types.ts';
 import { canonicalText } from '../../cluster/canonical.ts';
 import { everything, list } from '../../cluster/state/query.ts';
 import { splitKey } from '../../cluster/ids.ts';

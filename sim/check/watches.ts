@@ -3,7 +3,7 @@
 // guarantees for watches do: ordered, unique, reliable, atomic, resumable, bookmarkable.
 
 import type { ObjectKey } from '../../cluster/ids.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { sameContent } from '../../cluster/canonical.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { History } from './history.ts';

@@ -45,7 +45,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'quota-counted-late', area: 'api', oracle: 'within-quota',
     what: 'what is used of a quota is written as it was counted, whatever was made since',
     edits: [{
-      file: 'actors/controllers/quota.ts', find: 'ops: [updateOp(resources.resourceQuotas, quota, next)]',
+      file: 'actors/leader/controllers/quota.ts', find: 'ops: [updateOp(resources.resourceQuotas, quota, next)]',
       replace: 'ops: [{ ...updateOp(resources.resourceQuotas, quota, next), expect: {} }]',
     }],
     draw: { classes: ['slow-disk', 'links'], users: ['lodger', 'tenant-1'], minutes: 4, chaosOnly: true },
@@ -90,7 +90,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'event-dropped', area: 'api', oracle: 'watch-is-history',
     what: 'a watch with much to tell at once drops some of it',
     edits: [{
-      file: 'actors/peer/watches.ts', find: '    group.outgoing += text;',
+      file: 'actors/serving/watches.ts', find: '    group.outgoing += text;',
       replace: '    if (group.outgoing.length < 6_000) group.outgoing += text;',
     }],
     draw: { classes: ['partition', 'pause', 'clog', 'links'] },

@@ -9,11 +9,11 @@ const controllers: readonly Mutant[] = [
       + 'made: a crash between loses it',
     edits: [
       {
-        file: 'actors/controllers/controller.ts', find: 'refusal: context.refusals[key] ?? null,',
+        file: 'actors/leader/controllers/controller.ts', find: 'refusal: context.refusals[key] ?? null,',
         replace: 'refusal: context.refusals[key] ?? null, made: (context.queue.made ??= new Set()),',
       },
       {
-        file: 'actors/controllers/deployment.ts',
+        file: 'actors/leader/controllers/deployment/controller.ts',
         find: '  if (get(state, objectKey(resources.replicaSets, namespace, setName)) !== null) {',
         replace: `  const half = get(state, objectKey(resources.replicaSets, namespace, setName));
   if (half !== null && context.made.has(half.metadata.uid)) {
@@ -23,21 +23,21 @@ const controllers: readonly Mutant[] = [
   if (half !== null) {`,
       },
       {
-        file: 'actors/controllers/deployment.ts',
+        file: 'actors/leader/controllers/deployment/controller.ts',
         find: '        ownerReferences: [ownerReference(deployment)],', replace: '',
       },
       {
-        file: 'actors/controllers/deployment.ts', find: '  const revision = maxRevision(all) + 1;\n',
+        file: 'actors/leader/controllers/deployment/controller.ts', find: '  const revision = maxRevision(all) + 1;\n',
         replace: '  const revision = maxRevision(all) + 1, uid = context.newUid();\n'
           + '  context.made.add(uid);\n',
       },
       {
-        file: 'actors/controllers/deployment.ts',
+        file: 'actors/leader/controllers/deployment/controller.ts',
         find: '    { uid: context.newUid(), nowWallMs: context.nowWallMs },',
         replace: '    { uid, nowWallMs: context.nowWallMs },',
       },
       {
-        file: 'actors/controllers/claim.ts', find: 'if (leaving || matches === (controller !== null)',
+        file: 'actors/leader/controllers/claim.ts', find: 'if (leaving || matches === (controller !== null)',
         replace: 'if (leaving || matches || matches === (controller !== null)',
       },
     ],
@@ -47,7 +47,7 @@ const controllers: readonly Mutant[] = [
     name: 'missed-delete', area: 'controllers', oracle: 'no-orphans',
     what: 'an owner\'s deletion that no collector saw as it happened is never made up for',
     edits: [{
-      file: 'actors/controllers/garbage.ts',
+      file: 'actors/leader/controllers/garbage.ts',
       find: 'yield matters(object) ? key : \'\'', replace: 'yield \'\'',
     }],
     draw: { classes: ['crash-leader', 'slow-disk', 'links', 'partition'] },
@@ -61,7 +61,7 @@ const controllers: readonly Mutant[] = [
       find: 'return all.map(({ object }) => object as T);',
       replace: 'return list<T>(state, resource, namespace);',
     }, {
-      file: 'actors/controllers/claim.ts',
+      file: 'actors/leader/controllers/claim.ts',
       find: 'if (controller !== null && controller.uid !== owner.metadata.uid) continue;',
       replace: 'if (controller !== null && controller.uid !== owner.metadata.uid\n'
         + '      && !matchesSelector(selector, object.metadata.labels)) continue;',
@@ -73,7 +73,7 @@ const controllers: readonly Mutant[] = [
     what: 'what a Job counts is written in one command, and what it has counted is let go of in another: '
       + 'a leader that is lost between them has the next one count again',
     edits: [{
-      file: 'actors/controllers/job.ts',
+      file: 'actors/leader/controllers/job/controller.ts',
       find: '  return [...ops.length === 0 ? [] : [own], ...joined === undefined ? made : []];',
       replace: '  const apart = [said, ops.slice(said.length)].filter((some) => some.length > 0)\n'
         + '    .map((some) => ({ ...own, ops: some }));\n'
@@ -85,7 +85,7 @@ const controllers: readonly Mutant[] = [
     name: 'finalizer-removed-early', area: 'controllers', oracle: 'clean-up-first',
     what: 'a namespace is let go once its content was asked to go, not once it is gone',
     edits: [{
-      file: 'actors/controllers/namespace.ts', find: 'if (content.length === 0) return leave(namespace);',
+      file: 'actors/leader/controllers/namespace.ts', find: 'if (content.length === 0) return leave(namespace);',
       replace: 'if (content.length >= 0) return leave(namespace);',
     }],
     draw: { classes: ['crash', 'partition', 'runtime', 'containers'] },
@@ -94,7 +94,7 @@ const controllers: readonly Mutant[] = [
     name: 'controllers-fight', area: 'controllers', oracle: 'silence',
     what: 'one controller takes away what another puts there, for ever',
     edits: [{
-      file: 'actors/controllers/replicaset.ts',
+      file: 'actors/leader/controllers/replicaset.ts',
       find: `  if (!sameContent(set.status ?? {}, status)) {
     steps.push({ ops: [updateOp(resources.replicaSets, set, { ...set, status })] });`,
       replace: `  const foreignName = 'deployment.kubernetes.io/revision';
@@ -113,7 +113,7 @@ const decisions: readonly Mutant[] = [
     name: 'rollout-takes-all', area: 'controllers', oracle: 'rollout-as-told',
     what: 'a rollout takes away old pods whether or not new ones are there',
     edits: [{
-      file: 'actors/controllers/rolling.ts',
+      file: 'actors/leader/controllers/deployment/rolling.ts',
       find: 'const minAvailable = replicasOf(deployment) - boundsOf(deployment).maxUnavailable;',
       replace: 'const minAvailable = 0;',
     }],
@@ -123,7 +123,7 @@ const decisions: readonly Mutant[] = [
     name: 'recreate-overlaps', area: 'controllers', oracle: 'rollout-as-told',
     what: 'Recreate starts the new version while pods of the old one are on their way out',
     edits: [{
-      file: 'actors/controllers/deployment.ts', find: 'if (oldPodsRun(state, rollout)) return conclude',
+      file: 'actors/leader/controllers/deployment/controller.ts', find: 'if (oldPodsRun(state, rollout)) return conclude',
       replace: 'if (oldSets.length < 0 && oldPodsRun(state, rollout)) return conclude',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -132,7 +132,7 @@ const decisions: readonly Mutant[] = [
     name: 'leaving-endpoint-ready', area: 'controllers', oracle: 'counted-as-is',
     what: 'a pod that is on its way out still gets new connections',
     edits: [{
-      file: 'actors/controllers/endpointslice.ts', find: '(serving && !terminating)', replace: 'serving',
+      file: 'actors/leader/controllers/endpoints/endpointslice.ts', find: '(serving && !terminating)', replace: 'serving',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
   },
@@ -140,7 +140,7 @@ const decisions: readonly Mutant[] = [
     name: 'leaving-pod-healthy', area: 'controllers', oracle: 'told-as-it-was',
     what: 'a disruption budget counts pods that are on their way out',
     edits: [{
-      file: 'actors/controllers/disruption.ts', find: 'isReady(pod) && !isTerminating(pod) && !awaited',
+      file: 'actors/leader/controllers/disruption.ts', find: 'isReady(pod) && !isTerminating(pod) && !awaited',
       replace: 'isReady(pod) && !awaited',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -149,7 +149,7 @@ const decisions: readonly Mutant[] = [
     name: 'orphans-collected', area: 'controllers', oracle: 'no-foreign-deletion',
     what: 'an owner that is to leave its dependents behind goes before it has let go of them',
     edits: [{
-      file: 'actors/controllers/garbage.ts',
+      file: 'actors/leader/controllers/garbage.ts',
       find: `  if (ops.length > 0) return { steps: [{ ops }] };
   const last = withoutFinalizer(resource, object, orphanFinalizer);`,
       replace: '  const last = withoutFinalizer(resource, object, orphanFinalizer);',
@@ -161,7 +161,7 @@ const decisions: readonly Mutant[] = [
     what: 'a new version is said to be observed with the counts of the last one: a rollout is done before it '
       + 'has begun',
     edits: [{
-      file: 'actors/controllers/deployment.ts',
+      file: 'actors/leader/controllers/deployment/controller.ts',
       find: 'deployment.status : { ...deployment.status, conditions: progressing },',
       replace: 'deployment.status : { ...deployment.status, conditions: progressing,\n'
         + '      observedGeneration: deployment.metadata.generation ?? 0 },',
@@ -172,7 +172,7 @@ const decisions: readonly Mutant[] = [
     name: 'missing-pods-not-missed', area: 'controllers', oracle: 'told-as-it-was',
     what: 'a budget\'s part is taken from the pods that are well: however few they are, one more may go',
     edits: [{
-      file: 'actors/controllers/disruption.ts', find: 'Math.max(0, expected.count - part)',
+      file: 'actors/leader/controllers/disruption.ts', find: 'Math.max(0, expected.count - part)',
       replace: 'Math.max(0, pods.filter((pod) => isReady(pod) && !isTerminating(pod)).length - part)',
     }],
     draw: { classes: ['crash', 'runtime'], chaosOnly: true },
@@ -181,7 +181,7 @@ const decisions: readonly Mutant[] = [
     name: 'one-owner-decides', area: 'controllers', oracle: 'no-foreign-deletion',
     what: 'what has two owners goes with the first',
     edits: [{
-      file: 'actors/controllers/garbage.ts', find: "  if (standings.includes('solid')) {",
+      file: 'actors/leader/controllers/garbage.ts', find: "  if (standings.includes('solid')) {",
       replace: "  if (standings.every((one) => one === 'solid')) {",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -194,16 +194,16 @@ const kubelet: readonly Mutant[] = [
     what: 'a kubelet that starts again opens its node, in the middle of a maintenance',
     edits: [
       {
-        file: 'actors/kubelet/registration.ts', find: 'const op = registrationOp(services, stored());',
+        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored());',
         replace: 'const op = registrationOp(services, stored(), !registered);',
       },
       {
-        file: 'actors/kubelet/registration.ts',
+        file: 'actors/agents/kubelet/registration.ts',
         find: 'function registrationOp(services: PeerServices, stored: Node | null)',
         replace: 'function registrationOp(services: PeerServices, stored: Node | null, isFirst = false)',
       },
       {
-        file: 'actors/kubelet/registration.ts', find: 'status: { ...stored.status, ...status },',
+        file: 'actors/agents/kubelet/registration.ts', find: 'status: { ...stored.status, ...status },',
         replace: 'status: { ...stored.status, ...status },\n'
           + '    ...isFirst ? { spec: { ...stored.spec, unschedulable: false } } : {},',
       },
@@ -214,7 +214,7 @@ const kubelet: readonly Mutant[] = [
     name: 'on-failure-given-up', area: 'controllers', oracle: 'ends-as-told',
     what: 'a container that is to be restarted when it fails is not',
     edits: [{
-      file: 'actors/pod/plan.ts', find: "case 'OnFailure': return failed;",
+      file: 'actors/agents/pod/plan.ts', find: "case 'OnFailure': return failed;",
       replace: "case 'OnFailure': return false;",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -223,7 +223,7 @@ const kubelet: readonly Mutant[] = [
     name: 'grace-cut-short', area: 'controllers', oracle: 'grace-is-given',
     what: 'the grace of a pod is counted from nothing: its containers are killed at once',
     edits: [{
-      file: 'actors/pod/step.ts', find: 'graceMs: Math.max(0, killAtMs - time.nowMs),',
+      file: 'actors/agents/pod/step.ts', find: 'graceMs: Math.max(0, killAtMs - time.nowMs),',
       replace: 'graceMs: Math.max(0, Math.min(0, killAtMs - time.nowMs)),',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -232,7 +232,7 @@ const kubelet: readonly Mutant[] = [
     name: 'init-not-awaited', area: 'controllers', oracle: 'init-first',
     what: 'an init container that was started is taken for done',
     edits: [{
-      file: 'actors/pod/plan.ts',
+      file: 'actors/agents/pod/plan.ts',
       find: "return last === null || last.fact.state !== 'exited' || last.fact.exitCode !== 0;",
       replace: 'return last === null;',
     }],
@@ -242,7 +242,7 @@ const kubelet: readonly Mutant[] = [
     name: 'no-back-off', area: 'controllers', oracle: 'backs-off',
     what: 'a container that ends at once is started at once, for ever',
     edits: [{
-      file: 'actors/pod/backoff.ts', find: 'doubling(restarts, limits.containerBackoffMsMin',
+      file: 'actors/agents/pod/backoff.ts', find: 'doubling(restarts, limits.containerBackoffMsMin',
       replace: 'doubling(Math.min(0, restarts), limits.containerBackoffMsMin',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -251,7 +251,7 @@ const kubelet: readonly Mutant[] = [
     name: 'two-containers-after-restart', area: 'controllers', oracle: 'one-live-container',
     what: 'a kubelet that starts again does not look at what runs already',
     edits: [{
-      file: 'actors/kubelet/kubelet.ts',
+      file: 'actors/agents/kubelet/kubelet.ts',
       find: 'for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));',
       replace: 'for (const pod of found) run(pod, { sandboxes: [], containers: [] });',
     }],
@@ -261,7 +261,7 @@ const kubelet: readonly Mutant[] = [
     name: 'restart-policy-ignored', area: 'controllers', oracle: 'never-restarted',
     what: 'a container that has ended runs again, whatever its pod\'s restart policy, while others go on',
     edits: [{
-      file: 'actors/pod/plan.ts', find: 'if (!mayRestart(context, last)) return;',
+      file: 'actors/agents/pod/plan.ts', find: 'if (!mayRestart(context, last)) return;',
       replace: 'if (mayRestart(context, last) === null) return;',
     }],
     draw: { chaosOnly: true },
@@ -270,7 +270,7 @@ const kubelet: readonly Mutant[] = [
     name: 'terminated-pod-admitted', area: 'controllers', oracle: 'ended-stays-ended',
     what: 'a pod that the state has as ended is run again by a kubelet that finds nothing of it',
     edits: [{
-      file: 'actors/pod/facts.ts',
+      file: 'actors/agents/pod/facts.ts',
       find: "|| pod.status?.phase === 'Failed') context.finished = true;",
       replace: "&& pod.status?.phase === 'Failed') context.finished = true;",
     }],
@@ -283,7 +283,7 @@ const work: readonly Mutant[] = [
     name: 'old-address-kept', area: 'controllers', oracle: 'reported-as-is',
     what: 'a pod whose sandbox was made anew goes on reporting its first address',
     edits: [{
-      file: 'actors/pod/status.ts',
+      file: 'actors/agents/pod/status.ts',
       find: "const podIP = sandbox?.fact.running === true ? sandbox.fact.ip : before.podIP ?? '';",
       replace: "const podIP = before.podIP ?? (sandbox?.fact.running === true ? sandbox.fact.ip : '');",
     }],
@@ -293,7 +293,7 @@ const work: readonly Mutant[] = [
     name: 'own-variables-lose', area: 'controllers', oracle: 'environment-as-told',
     what: 'a value from a ConfigMap wins over the one that the container sets itself',
     edits: [{
-      file: 'actors/pod/env.ts',
+      file: 'actors/agents/pod/env.ts',
       find: 'addFromSources(own, container, place) ?? addOwn(own, container, place, services);',
       replace: 'addOwn(own, container, place, services) ?? addFromSources(own, container, place);',
     }],
@@ -303,7 +303,7 @@ const work: readonly Mutant[] = [
     name: 'evicted-by-force', area: 'controllers', oracle: 'goes-after-its-containers',
     what: 'a pod that has to go for a taint is deleted by force: its program runs on behind the partition',
     edits: [{
-      file: 'actors/node/eviction.ts', find: 'const op = deletion(resources.pods, leaving, { nowWallMs });',
+      file: 'actors/leader/node/eviction.ts', find: 'const op = deletion(resources.pods, leaving, { nowWallMs });',
       replace: 'const op = deletion(resources.pods, leaving, { nowWallMs, graceSeconds: 0 });',
     }],
     draw: { classes: ['partition', 'cut-leader', 'runtime'], chaosOnly: true },
@@ -312,7 +312,7 @@ const work: readonly Mutant[] = [
     name: 'end-cleared-away', area: 'controllers', oracle: 'kept-as-told',
     what: 'what a pod leaves on its machine is removed as it ends: nobody can read its logs any more',
     edits: [{
-      file: 'actors/pod/plan.ts', find: "{ do: 'stop-sandbox', id: fact.id }));",
+      file: 'actors/agents/pod/plan.ts', find: "{ do: 'stop-sandbox', id: fact.id }));",
       replace: "{ do: 'remove-sandbox', id: fact.id }));",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -321,11 +321,11 @@ const work: readonly Mutant[] = [
     name: 'waiting-job-forgotten', area: 'controllers', oracle: 'one-job-at-a-time',
     what: 'a CronJob takes a Job for done that has no pod just now, for it backs off, and begins the next',
     edits: [{
-      file: 'actors/controllers/cronjob.ts', find: '    else if (end === null) active.push(one);',
+      file: 'actors/leader/controllers/cronjob/controller.ts', find: '    else if (end === null) active.push(one);',
       replace: '    else if (end === null && (!job.status?.startTime || job.status.active)) '
         + 'active.push(one);',
     }, {
-      file: 'actors/controllers/cronjob.ts', find: 'condition: ${end.type}`;',
+      file: 'actors/leader/controllers/cronjob/controller.ts', find: 'condition: ${end.type}`;',
       replace: 'condition: ${end?.type}`;',
     }],
     draw: { minutes: 6, classes: ['links'], chaosOnly: true },

@@ -9,7 +9,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'assumed-pod-forgotten', area: 'scheduler', oracle: 'no-over-commit',
     what: 'a pod is counted on its node again only when its binding is seen: until then its place is free',
     edits: [{
-      file: 'actors/scheduler/machine.ts', find: '    context.inFlight += bindings.length;',
+      file: 'actors/leader/scheduler/machine.ts', find: '    context.inFlight += bindings.length;',
       replace: `    context.inFlight += bindings.length;
     for (const { key } of bindings) forgetPod(view, key as ObjectKey);`,
     }],
@@ -19,7 +19,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'terminating-pod-freed', area: 'scheduler', oracle: 'no-over-commit',
     what: 'what a pod asks for is given away while it is still on its way out',
     edits: [{
-      file: 'actors/scheduler/view.ts', find: '  if (isEnded(pod)) {',
+      file: 'actors/leader/scheduler/view.ts', find: '  if (isEnded(pod)) {',
       replace: '  if (isEnded(pod) || pod.metadata.deletionTimestamp !== undefined) {',
     }],
     draw: full,
@@ -30,11 +30,11 @@ export const schedulerMutants: readonly Mutant[] = [
     // Closed by two things: the field, and the taint that follows it.
     edits: [
       {
-        file: 'actors/scheduler/filters.ts', find: 'if (node.spec?.unschedulable !== true) return content;',
+        file: 'actors/leader/scheduler/filters.ts', find: 'if (node.spec?.unschedulable !== true) return content;',
         replace: 'if (node.spec?.unschedulable !== null) return content;',
       },
       {
-        file: 'actors/scheduler/filters.ts', find: 'for (const taint of taints) {',
+        file: 'actors/leader/scheduler/filters.ts', find: 'for (const taint of taints) {',
         replace: 'for (const taint of taints.filter(({ key }) => key !== unschedulableTaint.key)) {',
       },
     ],
@@ -45,11 +45,11 @@ export const schedulerMutants: readonly Mutant[] = [
     what: 'pods have to make room for others that matter no more than they do',
     edits: [
       {
-        file: 'actors/scheduler/preemption.ts', find: 'some((each) => each < priority)',
+        file: 'actors/leader/scheduler/preemption.ts', find: 'some((each) => each < priority)',
         replace: 'some((each) => each <= priority)',
       },
       {
-        file: 'actors/scheduler/preemption.ts', find: 'weightOf(pod).priority < priority);',
+        file: 'actors/leader/scheduler/preemption.ts', find: 'weightOf(pod).priority < priority);',
         replace: 'weightOf(pod).priority <= priority);',
       },
     ],
@@ -59,7 +59,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'promised-room-given-away', area: 'scheduler', oracle: 'makes-room-in-need',
     what: 'room that is made for a pod is taken by those that matter less, and others have to go again',
     edits: [{
-      file: 'actors/scheduler/view.ts', find: 'nominated.priority < priority',
+      file: 'actors/leader/scheduler/view.ts', find: 'nominated.priority < priority',
       replace: 'nominated.priority > priority',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -68,7 +68,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'replicas-piled-up', area: 'scheduler', oracle: 'spreads-out',
     what: 'replicas are put where most of their kind are: one lost machine takes an application down',
     edits: [{
-      file: 'actors/scheduler/scores.ts', find: 'Math.floor(((most - n) * 100) / most)',
+      file: 'actors/leader/scheduler/scores.ts', find: 'Math.floor(((most - n) * 100) / most)',
       replace: 'Math.floor((n * 100) / most)',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -88,7 +88,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'taints-ignored', area: 'scheduler', oracle: 'placed-where-open',
     what: 'a pod is placed on nodes whose taints it does not tolerate',
     edits: [{
-      file: 'actors/scheduler/filters.ts', find: 'for (const taint of taints) {',
+      file: 'actors/leader/scheduler/filters.ts', find: 'for (const taint of taints) {',
       replace: 'for (const taint of taints.slice(0, 0)) {',
     }],
     draw: { chaosOnly: true },
@@ -97,7 +97,7 @@ export const schedulerMutants: readonly Mutant[] = [
     name: 'slot-bound-twice', area: 'scheduler', oracle: 'no-over-commit',
     what: 'a new leader\'s cache does not count the pods that were there before: two get one place',
     edits: [{
-      file: 'actors/scheduler/notice.ts', find: 'if (object === null) continue;',
+      file: 'actors/leader/scheduler/notice.ts', find: 'if (object === null) continue;',
       replace: 'if (object === null || (object as Pod).spec?.nodeName !== undefined) continue;',
     }],
     draw: full,

@@ -3,8 +3,8 @@
 // but status, so whatever else its writes change is a bug.
 
 import { objectKey } from '../../cluster/ids.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Service } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Service } from '../../cluster/objects/types.ts';
 import { sameContent } from '../../cluster/canonical.ts';
 import type { History } from '../check/history.ts';
 import type { Report } from '../check/oracle.ts';

@@ -6,7 +6,7 @@
 // What always holds: he does one thing after the other, so that there is one thing that he can find; what he
 // leaves behind needs nobody's care.
 
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { createBook, hear } from '../check/books.ts';
 import type { Book, Fate, Found, Heard } from '../check/books.ts';
 import type { Report } from '../check/oracle.ts';

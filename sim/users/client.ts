@@ -2,7 +2,7 @@
 // user what it knows. What always holds: each call ends exactly once; `null` means that nobody knows its
 // fate.
 
-import type { KubeObject, Status } from '../../cluster/api/types.ts';
+import type { KubeObject, Status } from '../../cluster/objects/types.ts';
 import type { ApiResponse } from '../../cluster/api/request.ts';
 import type { Random } from '../../cluster/random.ts';
 import type { MarkName } from '../marks.ts';

@@ -1,7 +1,7 @@
 // A user with one application: a Deployment with its Service, made, scaled, rolled out, deleted, made again.
 // What always holds: it changes nothing once faults are over; what it then wants is what the state says.
 
-import type { Deployment } from '../../cluster/api/types.ts';
+import type { Deployment } from '../../cluster/objects/types.ts';
 import { attempting } from './client.ts';
 import type { RunnerOptions, UserClient } from './client.ts';
 

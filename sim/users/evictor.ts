@@ -3,7 +3,7 @@
 // It brings out disruptions that are given out twice, or for nothing. What always holds: what it is refused
 // it does not ask for again at once.
 
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { isReady } from '../check/phases.ts';
 import type { UserClient, UserOptions } from './client.ts';
 

@@ -4,7 +4,7 @@
 // they are gone, and a child that comes too late. It brings out what a collector of garbage misses, what it
 // takes that is not garbage, and what it leaves to run on.
 
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { attempting } from './client.ts';
 import type { UserClient, UserOptions } from './client.ts';
 

@@ -2,7 +2,7 @@
 // from there whatever changed next. It brings out what is forgotten by one more than is said, as where a peer
 // began from a snapshot. Everything it is shown goes to the oracle of watches.
 
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { History } from '../check/history.ts';

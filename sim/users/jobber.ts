@@ -1,7 +1,7 @@
 // A user that runs things once: pods of their own, without a controller, that end by themselves, and are
 // deleted at some time after.
 
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { RunnerOptions, UserClient } from './client.ts';
 
 const pods = '/api/v1/namespaces/default/pods';

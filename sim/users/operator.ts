@@ -2,8 +2,8 @@
 // always holds: every node is open again in the end, however long it takes to say so; nobody else opens one
 // that is closed.
 
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { History } from '../check/history.ts';
 import type { Report } from '../check/oracle.ts';

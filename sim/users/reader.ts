@@ -1,6 +1,6 @@
 // Somebody who reads logs of pods, wherever they run, through any peer.
 
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { Report } from '../check/oracle.ts';
 import { printed } from './deployer.ts';
 import type { UserClient, UserOptions } from './client.ts';

@@ -2,8 +2,8 @@
 // the evidence for linearizability. Every write carries a mark of its own.
 
 import { objectKey } from '../../cluster/ids.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Begun, ClientsOracle } from '../check/clients.ts';
 import type { Operation } from '../check/linearizability.ts';
 import { isFinal } from './client.ts';

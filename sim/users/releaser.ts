@@ -4,8 +4,8 @@
 // rollouts that lose count. What always holds: only this user changes the application, so after two releases
 // that were done it knows what ran before.
 
-import { controllerOf } from '../../cluster/api/objects.ts';
-import type { Deployment, KubeObject, ReplicaSet } from '../../cluster/api/types.ts';
+import { controllerOf } from '../../cluster/objects/objects.ts';
+import type { Deployment, KubeObject, ReplicaSet } from '../../cluster/objects/types.ts';
 import type { Report } from '../check/oracle.ts';
 import { isDone } from '../check/releases.ts';
 import { attempting } from './client.ts';

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Deployment } from '../../cluster/api/types.ts';
+import type { Deployment } from '../../cluster/objects/types.ts';
 import { until } from '../e2e/cluster.ts';
 import type { Cluster, TestPeer } from '../e2e/cluster.ts';
 import { paths } from '../e2e/workloads.ts';

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { parse } from 'yaml';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 
 export interface ApiAnswer {
   readonly status: number;

@@ -5,7 +5,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Lease, Pod } from '../../cluster/api/types.ts';
+import type { Lease, Pod } from '../../cluster/objects/types.ts';
 import { clusterTests, command, until } from './cluster.ts';
 import type { Output, TestPeer } from './cluster.ts';
 import { paths } from './workloads.ts';

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Deployment, Pod, Service } from '../../cluster/api/types.ts';
+import type { Deployment, Pod, Service } from '../../cluster/objects/types.ts';
 import { busybox, containersOf, makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { clusterTests, figure, until } from './cluster.ts';

@@ -10,7 +10,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { definitions, samples } from '../hostile.ts';

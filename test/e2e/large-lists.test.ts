@@ -7,7 +7,7 @@ import { gunzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { endpointOf } from '../../bench/rest.ts';
-import type { ConfigMap } from '../../cluster/api/types.ts';
+import type { ConfigMap } from '../../cluster/objects/types.ts';
 import { limits } from '../../cluster/limits.ts';
 import { clusterTests } from './cluster.ts';
 

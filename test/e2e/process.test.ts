@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Service } from '../../cluster/api/types.ts';
+import type { Service } from '../../cluster/objects/types.ts';
 import { clusterTests, figure, until } from './cluster.ts';
 import type { TestPeer } from './cluster.ts';
 import { processesIn } from './leftovers.ts';

@@ -16,7 +16,7 @@ import { Attach, Exec, KubeConfig, PortForward } from '@kubernetes/client-node';
 import type { V1Status } from '@kubernetes/client-node';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { sleepers } from '../contract/programs.ts';
 import { busybox, makeBusybox } from '../docker.ts';
 import { freePort } from '../ports.ts';

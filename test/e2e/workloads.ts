@@ -2,7 +2,7 @@
 // and the questions that they ask of it.
 
 import { request } from 'node:http';
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import type { ApiClient } from './client.ts';
 
 export const helloImage = 'shoal.dev/hello:1';

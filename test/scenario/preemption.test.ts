@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { requestOf } from '../../actors/scheduler/requests.ts';
+import { requestOf } from '../../cluster/objects/requests.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 import type { Scene } from './world.ts';
 

@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { ResourceQuota } from '../../cluster/api/quota/ledger.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { ResourceQuota } from '../../cluster/objects/quota/ledger.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
 import type { Scene } from './world.ts';

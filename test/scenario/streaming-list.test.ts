@@ -4,7 +4,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 import type { Scene } from './world.ts';
 

@@ -4,7 +4,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 

@@ -2,8 +2,8 @@
 // says. What always holds: an oracle that speaks fails the scenario.
 
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import type { Fault, FaultPlan } from '../../sim/faults.ts';

@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { RuntimeCall } from '../../cluster/ports.ts';

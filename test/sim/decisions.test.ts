@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { expectSame, resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { expectSame, resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';

@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { revision, term } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';
 import { createEvictionsOracle } from '../../sim/check/evictions.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';

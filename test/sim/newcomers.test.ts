@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ResourceQuota } from '../../cluster/api/quota/ledger.ts';
-import { resources } from '../../cluster/api/objects.ts';
+import type { ResourceQuota } from '../../cluster/objects/quota/ledger.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { index, objectKey, peerId, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';

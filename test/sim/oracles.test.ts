@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { index, objectKey, term } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { ContainerFact } from '../../cluster/ports.ts';

@@ -1,8 +1,8 @@
 // What the tests of the oracles play on: a checker over three disks, peers that are whatever a test says, and
 // short ways to say what they write and commit.
 
-import { newborn, resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { newborn, resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { index, objectKey, peerId, term } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId, Term } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';

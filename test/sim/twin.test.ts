@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { EndpointSlice, KubeObject, Pod } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { EndpointSlice, KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { replace } from '../../sim/canary.ts';

@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';

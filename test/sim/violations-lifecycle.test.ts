@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CronJob, Job } from '../../cluster/api/job.ts';
-import { newborn, ownerReference, resources } from '../../cluster/api/objects.ts';
-import type { Container, KubeObject, Pod, PodStatus } from '../../cluster/api/types.ts';
+import type { CronJob, Job } from '../../cluster/objects/job.ts';
+import { newborn, ownerReference, resources } from '../../cluster/objects/objects.ts';
+import type { Container, KubeObject, Pod, PodStatus } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../cluster/ids.ts';
 import type { ContainerFact, RuntimeCall } from '../../cluster/ports.ts';

@@ -3,8 +3,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newborn, ownerReference, resources } from '../../cluster/api/objects.ts';
-import type { KubeObject, Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { newborn, ownerReference, resources } from '../../cluster/objects/objects.ts';
+import type { KubeObject, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { index, objectKey, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Entry, LogMember, LogMessage } from '../../cluster/log/types.ts';

@@ -3,10 +3,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { admitOwn, controllerUser } from '../../cluster/api/admission/own.ts';
-import { newborn } from '../../cluster/api/objects.ts';
+import { newborn } from '../../cluster/objects/objects.ts';
 import { pod as podResource } from '../../cluster/api/resources/pod.ts';
 import { isProblem } from '../../cluster/api/status.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { createApiWorld, startWallMs } from './api-world.ts';
 import type { ApiWorld } from './api-world.ts';
 

@@ -1,8 +1,8 @@
 // A peer's API without the peer: requests are handled against a real state, commands are applied to it at
 // once, watches stay open and collect what they are sent. For transcripts and for hostile requests.
 
-import { newThinking } from '../../actors/peer/callouts.ts';
-import type { Thinking } from '../../actors/peer/callouts.ts';
+import { newThinking } from '../../actors/core/callouts.ts';
+import type { Thinking } from '../../actors/core/callouts.ts';
 import { isWanted } from '../../cluster/api/callout/call.ts';
 import type { Callout } from '../../cluster/api/callout/call.ts';
 import type { Problem } from '../../cluster/api/status.ts';

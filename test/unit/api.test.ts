@@ -28,11 +28,11 @@ import { createAnswering } from './answering.ts';
 import { createApiWorld, disturb, sent } from './api-world.ts';
 import type { ApiWorld, OpenWatch } from './api-world.ts';
 import { settle } from './custom-world.ts';
-import { apiServicesController } from '../../actors/controllers/apiservices.ts';
-import type { ControllerDefinition } from '../../actors/controllers/controller.ts';
-import { disruptionController } from '../../actors/controllers/disruption.ts';
-import { priorityClassesController } from '../../actors/controllers/priority-classes.ts';
-import { quotaController } from '../../actors/controllers/quota.ts';
+import { apiServicesController } from '../../actors/leader/controllers/apiservices.ts';
+import type { ControllerDefinition } from '../../actors/leader/controllers/controller.ts';
+import { disruptionController } from '../../actors/leader/controllers/disruption.ts';
+import { priorityClassesController } from '../../actors/leader/controllers/priority-classes.ts';
+import { quotaController } from '../../actors/leader/controllers/quota.ts';
 
 const controllers: Readonly<Record<string, ControllerDefinition>> = {
   quotas: quotaController, classes: priorityClassesController, budgets: disruptionController,

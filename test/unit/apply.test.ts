@@ -19,7 +19,7 @@ import { ownedPart } from '../../cluster/api/apply/shape.ts';
 import type { Json } from '../../cluster/api/body.ts';
 import { schemaOf } from '../../cluster/api/kinds/schema.ts';
 import type { Schema } from '../../cluster/api/resource.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { withSharedOwners } from '../../cluster/state/owners.ts';

@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createCallouts, newThinking } from '../../actors/peer/callouts.ts';
-import type { Callouts, Thinking } from '../../actors/peer/callouts.ts';
-import type { Core } from '../../actors/peer/core.ts';
+import { createCallouts, newThinking } from '../../actors/core/callouts.ts';
+import type { Callouts, Thinking } from '../../actors/core/callouts.ts';
+import type { Core } from '../../actors/core/core.ts';
 import type { Callout } from '../../cluster/api/callout/call.ts';
 import type { ApiContext } from '../../cluster/api/request.ts';
 import { requestId } from '../../cluster/ids.ts';

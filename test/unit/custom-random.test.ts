@@ -15,7 +15,7 @@ import { schemaFrom } from '../../cluster/api/custom/schema.ts';
 import { defaulted, pruned, withoutNulls } from '../../cluster/api/custom/shape.ts';
 import { structuralCauses } from '../../cluster/api/custom/structural.ts';
 import { valueCauses } from '../../cluster/api/custom/values.ts';
-import type { StatusCause } from '../../cluster/api/types.ts';
+import type { StatusCause } from '../../cluster/objects/types.ts';
 import { canonicalText } from '../../cluster/canonical.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';

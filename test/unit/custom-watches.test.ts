@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createCallouts, newThinking } from '../../actors/peer/callouts.ts';
-import type { Core } from '../../actors/peer/core.ts';
-import { createWatches } from '../../actors/peer/watches.ts';
+import { createCallouts, newThinking } from '../../actors/core/callouts.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createWatches } from '../../actors/serving/watches.ts';
 import { requestId } from '../../cluster/ids.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { changesSince } from '../../cluster/state/watch.ts';

@@ -1,8 +1,8 @@
 // Lets a controller, that of CustomResourceDefinitions first of all, do all that there is to do in a world
 // that has the API alone: what the leader would do a moment later.
 
-import type { ControllerDefinition } from '../../actors/controllers/controller.ts';
-import { definitionController } from '../../actors/controllers/definition.ts';
+import type { ControllerDefinition } from '../../actors/leader/controllers/controller.ts';
+import { definitionController } from '../../actors/leader/controllers/definition.ts';
 import type { ApiWorld } from './api-world.ts';
 
 const roundsMax = 50;

@@ -4,9 +4,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { definitionController } from '../../actors/controllers/definition.ts';
-import { garbageController } from '../../actors/controllers/garbage.ts';
-import { namespaceController } from '../../actors/controllers/namespace.ts';
+import { definitionController } from '../../actors/leader/controllers/definition.ts';
+import { garbageController } from '../../actors/leader/controllers/garbage.ts';
+import { namespaceController } from '../../actors/leader/controllers/namespace.ts';
 import type { CustomResourceDefinition } from '../../cluster/api/custom/definition.ts';
 import { definitions, registryOf } from '../../cluster/api/registry.ts';
 import { resourceName } from '../../cluster/ids.ts';

@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isReady } from '../../cluster/api/conditions.ts';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Deployment, Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { isReady } from '../../cluster/objects/conditions.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Deployment, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
-import { isActive } from '../../actors/controllers/pod-state.ts';
-import { boundsOf } from '../../actors/controllers/rolling.ts';
+import { isActive } from '../../cluster/objects/pod-state.ts';
+import { boundsOf } from '../../actors/leader/controllers/deployment/rolling.ts';
 import { transcripts } from '../transcript.ts';
 import { commands } from './leader-commands.ts';
 import { addNode, create, createWorld, kubelet, patch } from './leader-world.ts';

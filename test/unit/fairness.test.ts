@@ -2,14 +2,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createFairness, place } from '../../actors/peer/fairness.ts';
-import type { Fairness, Placed } from '../../actors/peer/fairness.ts';
-import type { Core } from '../../actors/peer/core.ts';
+import { createFairness, place } from '../../actors/serving/fairness.ts';
+import type { Fairness, Placed } from '../../actors/serving/fairness.ts';
+import type { Core } from '../../actors/core/core.ts';
 import type { PriorityLevel } from '../../cluster/api/access/flows.ts';
 import type { ApiRequest } from '../../cluster/api/request.ts';
 import { requestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { createSlicing } from '../../actors/peer/slicing.ts';
+import { createSlicing } from '../../actors/serving/slicing.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createState } from '../../cluster/state/state.ts';
 

@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Core } from '../../actors/peer/core.ts';
-import { createFlows } from '../../actors/peer/flows.ts';
-import type { FlowMessage, Flows } from '../../actors/peer/flows.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createFlows } from '../../actors/serving/flows.ts';
+import type { FlowMessage, Flows } from '../../actors/serving/flows.ts';
 import type { ApiResponse, StreamsRequest } from '../../cluster/api/request.ts';
 import type { FlowEnd, FlowTarget } from '../../cluster/flow.ts';
 import { nodeName, objectKey, peerId, requestId, resourceName } from '../../cluster/ids.ts';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createInterest } from '../../actors/peer/interest.ts';
+import { createInterest } from '../../actors/serving/interest.ts';
 import type { WatchRequest } from '../../cluster/api/request.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { changesSince } from '../../cluster/state/watch.ts';

@@ -3,18 +3,18 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Job } from '../../cluster/api/job.ts';
-import { resources } from '../../cluster/api/objects.ts';
+import type { Job } from '../../cluster/objects/job.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { parseSchedule, zoneMs } from '../../cluster/api/resources/cron.ts';
-import type { Pod } from '../../cluster/api/types.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
 import {
   countOf, firstFree, hasIndex, parseIndexes, sharedCount, textOf, union, withIndexes,
-} from '../../actors/controllers/job/indexes.ts';
-import { timeAfter, timeUpTo } from '../../actors/controllers/cronjob/times.ts';
-import { jobBackoffMs } from '../../actors/controllers/job/pods.ts';
-import { isActive } from '../../actors/controllers/pod-state.ts';
+} from '../../actors/leader/controllers/job/indexes.ts';
+import { timeAfter, timeUpTo } from '../../actors/leader/controllers/cronjob/times.ts';
+import { jobBackoffMs } from '../../actors/leader/controllers/job/pods.ts';
+import { isActive } from '../../cluster/objects/pod-state.ts';
 import { addNode, create, createWorld, kubelet, patch } from './leader-world.ts';
 import type { World } from './leader-world.ts';
 import { exitPod } from './leader-pods.ts';

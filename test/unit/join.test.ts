@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Secret } from '../../cluster/api/types.ts';
+import type { Secret } from '../../cluster/objects/types.ts';
 import { index, peerId, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import {

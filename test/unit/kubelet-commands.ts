@@ -1,11 +1,11 @@
 // The commands of the pod's and the kubelet's transcripts, over one world per file.
 
 import { parse, parseAllDocuments, stringify } from 'yaml';
-import { createOp, keyOf, newborn, updateOp } from '../../cluster/api/objects.ts';
-import { resources } from '../../cluster/api/objects.ts';
+import { createOp, keyOf, newborn, updateOp } from '../../cluster/objects/objects.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { resourceByKind } from '../../cluster/api/resources/index.ts';
-import { rfc3339 } from '../../cluster/api/time.ts';
-import type { Condition, KubeObject, Node, Pod } from '../../cluster/api/types.ts';
+import { rfc3339 } from '../../cluster/objects/time.ts';
+import type { Condition, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, resourceName } from '../../cluster/ids.ts';
 import type { ContainersPort, SandboxSpec } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';

@@ -2,8 +2,8 @@
 // machine that outlives it, and a clock that jumps from event to event. All that happens is told in lines.
 
 import { index, nodeName, objectKey, peerId, term } from '../../cluster/ids.ts';
-import { createOp, newborn, resources } from '../../cluster/api/objects.ts';
-import type { KubeEvent, Pod } from '../../cluster/api/types.ts';
+import { createOp, newborn, resources } from '../../cluster/objects/objects.ts';
+import type { KubeEvent, Pod } from '../../cluster/objects/types.ts';
 import type { ContainersEvent, ContainersPort, RuntimeCall } from '../../cluster/ports.ts';
 import { limits } from '../../cluster/limits.ts';
 import { createRandom } from '../../cluster/random.ts';
@@ -13,8 +13,8 @@ import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Change, Op } from '../../cluster/state/types.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
-import { createKubelet } from '../../actors/kubelet/kubelet.ts';
-import type { Kubelet } from '../../actors/kubelet/kubelet.ts';
+import { createKubelet } from '../../actors/agents/kubelet/kubelet.ts';
+import type { Kubelet } from '../../actors/agents/kubelet/kubelet.ts';
 import { createRecorder } from '../../actors/recorder.ts';
 import type { NodeCapacity, PeerServices, RuntimeResult, SubmitOutcome } from '../../actors/services.ts';
 import { createSimContainers, createSimHost } from '../../sim/ports/containers.ts';

@@ -3,9 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createOp, keyOf, newborn, resources, updateOp } from '../../cluster/api/objects.ts';
-import { rfc3339 } from '../../cluster/api/time.ts';
-import type { KubeObject, Pod } from '../../cluster/api/types.ts';
+import { createOp, keyOf, newborn, resources, updateOp } from '../../cluster/objects/objects.ts';
+import { rfc3339 } from '../../cluster/objects/time.ts';
+import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { podsOnNode } from '../../cluster/state/query.ts';

@@ -2,8 +2,8 @@
 // what is written for it.
 
 import { handle } from '../../cluster/api/handle.ts';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
-import type { Condition, KubeEvent, KubeObject, Status } from '../../cluster/api/types.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import type { Condition, KubeEvent, KubeObject, Status } from '../../cluster/objects/types.ts';
 import type { Liveness } from '../../cluster/gossip/types.ts';
 import { requestId } from '../../cluster/ids.ts';
 import type { OutboundFailure } from '../../cluster/ports.ts';

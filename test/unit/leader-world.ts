@@ -7,13 +7,13 @@ import {
   defaultClusterRoleBindings, defaultClusterRoles, defaultRoleBindings, defaultRoles,
 } from '../../cluster/api/access/roles.ts';
 import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
-import { conditionOf, isReady } from '../../cluster/api/conditions.ts';
-import { keyOf, newborn, resources, updateOp } from '../../cluster/api/objects.ts';
+import { conditionOf, isReady } from '../../cluster/objects/conditions.ts';
+import { keyOf, newborn, resources, updateOp } from '../../cluster/objects/objects.ts';
 import { systemPriorityClasses } from '../../cluster/api/resources/classes.ts';
 import { resourceByKind, resourceTable } from '../../cluster/api/resources/index.ts';
 import type { Resource } from '../../cluster/api/resource.ts';
-import { rfc3339 } from '../../cluster/api/time.ts';
-import type { Deployment, KubeEvent, KubeObject, Node, Pod, ReplicaSet } from '../../cluster/api/types.ts';
+import { rfc3339 } from '../../cluster/objects/time.ts';
+import type { Deployment, KubeEvent, KubeObject, Node, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import type { Beat, Liveness } from '../../cluster/gossip/types.ts';
 import { index, nodeName, objectKey, peerId, resourceName, term as asTerm } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId, ResourceName, Term } from '../../cluster/ids.ts';
@@ -26,12 +26,12 @@ import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Change, Op } from '../../cluster/state/types.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
-import { isEnded } from '../../actors/controllers/pod-state.ts';
+import { isEnded } from '../../cluster/objects/pod-state.ts';
 import { deletion } from '../../cluster/api/deletion.ts';
 import type { PeerServices, SubmitOutcome } from '../../actors/services.ts';
-import { localServices } from '../../actors/controllers/apiservices.ts';
-import { createLeaderActors } from '../../actors/leader.ts';
-import type { LeaderActors } from '../../actors/leader.ts';
+import { localServices } from '../../actors/leader/controllers/apiservices.ts';
+import { createLeaderActors } from '../../actors/leader/leader.ts';
+import type { LeaderActors } from '../../actors/leader/leader.ts';
 import { jobDetails, stopPod } from './leader-pods.ts';
 
 const startWallMs = Date.parse('2026-11-24T08:00:00Z');

@@ -9,8 +9,8 @@ import type { ApiRequest } from '../../cluster/api/request.ts';
 import { requestId } from '../../cluster/ids.ts';
 import { metricsText } from '../../cluster/metrics.ts';
 import { createState } from '../../cluster/state/state.ts';
-import type { Core } from '../../actors/peer/core.ts';
-import { createRequestFigures } from '../../actors/peer/requests.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createRequestFigures } from '../../actors/serving/requests.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';
 

@@ -3,11 +3,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod, Taint, Toleration } from '../../cluster/api/types.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod, Taint, Toleration } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
-import { evictionDueMs, tolerates } from '../../actors/node/eviction.ts';
-import { nodeAsSeen } from '../../actors/node/lifecycle.ts';
+import { evictionDueMs, tolerates } from '../../actors/leader/node/eviction.ts';
+import { nodeAsSeen } from '../../actors/leader/node/lifecycle.ts';
 import { transcripts } from '../transcript.ts';
 import { commands } from './leader-commands.ts';
 import { addNode, create, createWorld, kubelet } from './leader-world.ts';

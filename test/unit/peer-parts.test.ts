@@ -3,12 +3,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createCommands } from '../../actors/peer/commands.ts';
-import type { Batch, Commands } from '../../actors/peer/commands.ts';
-import type { Core } from '../../actors/peer/core.ts';
-import { createReads } from '../../actors/peer/reads.ts';
-import { createRuntimeCalls } from '../../actors/peer/runtime.ts';
-import { createLogStreams } from '../../actors/peer/streams.ts';
+import { createCommands } from '../../actors/replication/commands.ts';
+import type { Batch, Commands } from '../../actors/replication/commands.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createReads } from '../../actors/replication/reads.ts';
+import { createRuntimeCalls } from '../../actors/agents/runtime.ts';
+import { createLogStreams } from '../../actors/serving/streams.ts';
 import type { RuntimeResult, SubmitOutcome } from '../../actors/services.ts';
 import { index, objectKey, peerId, resourceName, revision } from '../../cluster/ids.ts';
 import type { LogsRequest } from '../../cluster/api/request.ts';

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { securityOf } from '../../actors/pod/security.ts';
-import type { Container, Pod, PodSecurityContext } from '../../cluster/api/types.ts';
+import { securityOf } from '../../actors/agents/pod/security.ts';
+import type { Container, Pod, PodSecurityContext } from '../../cluster/objects/types.ts';
 import { transcripts } from '../transcript.ts';
 import { kubeletCommands } from './kubelet-commands.ts';
 

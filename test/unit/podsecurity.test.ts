@@ -10,7 +10,7 @@ import { parse } from 'yaml';
 import type { Subject } from '../../cluster/api/admission/podsecurity/checks.ts';
 import { findings, policyOf, textOf } from '../../cluster/api/admission/podsecurity/levels.ts';
 import type { Level } from '../../cluster/api/admission/podsecurity/levels.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';
 

@@ -3,14 +3,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Core } from '../../actors/peer/core.ts';
-import { createProxies } from '../../actors/peer/proxies.ts';
-import type { Proxies } from '../../actors/peer/proxies.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createProxies } from '../../actors/serving/proxies.ts';
+import type { Proxies } from '../../actors/serving/proxies.ts';
 import { proxied } from '../../cluster/api/aggregation/proxy.ts';
 import { apiServices, registrationGroup } from '../../cluster/api/aggregation/services.ts';
-import { newborn, resources } from '../../cluster/api/objects.ts';
+import { newborn, resources } from '../../cluster/objects/objects.ts';
 import type { ApiRequest, ProxyRequest } from '../../cluster/api/request.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { requestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { OutboundFailure, OutboundRequest } from '../../cluster/ports.ts';

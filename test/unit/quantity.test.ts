@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import {
   canonicalQuantity, compareQuantities, cpuMilli, formatQuantity, memoryBytes, parseQuantity, quantityMilli,
   quantityValue,
-} from '../../cluster/api/quantity.ts';
+} from '../../cluster/objects/quantity.ts';
 import { limits } from '../../cluster/limits.ts';
 
 test('canonical forms', () => {

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { parseAllDocuments, stringify } from 'yaml';
 import { findResource, resourceByKind, resourceTable } from '../../cluster/api/resources/index.ts';
 import type { Resource, Schema } from '../../cluster/api/resource.ts';
-import type { KubeObject, StatusCause } from '../../cluster/api/types.ts';
+import type { KubeObject, StatusCause } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { transcripts } from '../transcript.ts';

@@ -3,21 +3,21 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
-import type { Node, Pod } from '../../cluster/api/types.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
-import { thereAlready } from '../../actors/scheduler/notice.ts';
-import { placePod } from '../../actors/scheduler/placement.ts';
-import { preempt } from '../../actors/scheduler/preemption.ts';
-import { candidateOf, requestOf } from '../../actors/scheduler/requests.ts';
-import { assumePod, createView, forgetPod, updateView, viewText } from '../../actors/scheduler/view.ts';
-import type { ClusterView } from '../../actors/scheduler/view.ts';
+import { thereAlready } from '../../actors/leader/scheduler/notice.ts';
+import { placePod } from '../../actors/leader/scheduler/placement.ts';
+import { preempt } from '../../actors/leader/scheduler/preemption.ts';
+import { candidateOf, requestOf } from '../../cluster/objects/requests.ts';
+import { assumePod, createView, forgetPod, updateView, viewText } from '../../actors/leader/scheduler/view.ts';
+import type { ClusterView } from '../../actors/leader/scheduler/view.ts';
 import {
   createPodQueue, hasPod, moveUp, nextDueMs, offer, retry, setAside, takePod,
-} from '../../actors/scheduler/queue.ts';
-import { scores } from '../../actors/scheduler/scores.ts';
+} from '../../actors/leader/scheduler/queue.ts';
+import { scores } from '../../actors/leader/scheduler/scores.ts';
 import { transcripts } from '../transcript.ts';
 import { commands } from './leader-commands.ts';
 import { addNode, create, createWorld, endPod, kubelet, patch, remove } from './leader-world.ts';

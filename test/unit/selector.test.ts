@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import {
   formatSelector, matchesLabels, matchesRequirements, matchesSelector, parseFieldSelector, parseLabelSelector,
-} from '../../cluster/api/selector.ts';
-import type { Labels } from '../../cluster/api/selector.ts';
+} from '../../cluster/objects/selector.ts';
+import type { Labels } from '../../cluster/objects/selector.ts';
 
 function picks(text: string, labels: Labels | undefined): boolean {
   const parsed = parseLabelSelector(text);

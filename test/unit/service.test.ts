@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { EndpointSlice, Service } from '../../cluster/api/types.ts';
-import { keyOf, resources } from '../../cluster/api/objects.ts';
+import type { EndpointSlice, Service } from '../../cluster/objects/types.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import { concernsOf } from '../../cluster/state/concerns.ts';
 import { get, list } from '../../cluster/state/query.ts';
-import { routesFor } from '../../actors/service/routes.ts';
-import { createServiceActor } from '../../actors/service/machine.ts';
+import { routesFor } from '../../actors/agents/service/routes.ts';
+import { createServiceActor } from '../../actors/agents/service/machine.ts';
 import { addNode, create, createWorld, kubelet, patch, remove } from './leader-world.ts';
 import type { World } from './leader-world.ts';
 

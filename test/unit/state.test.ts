@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { index, objectKey, peerId, resourceName, revision, term } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Entry } from '../../cluster/log/types.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { digestOf, fullDigest } from '../../cluster/state/digest.ts';

@@ -18,7 +18,7 @@ import {
   foundingKeys, keyRingOf, newKey, rotateKeysOp, tokenKeysKey, tokenKeysResource,
 } from '../../cluster/api/access/keys.ts';
 import type { TokenKeys } from '../../cluster/api/access/keys.ts';
-import { createOp, newborn } from '../../cluster/api/objects.ts';
+import { createOp, newborn } from '../../cluster/objects/objects.ts';
 import { resourceByKind } from '../../cluster/api/resources/index.ts';
 import { isProblem } from '../../cluster/api/status.ts';
 import { limits } from '../../cluster/limits.ts';

@@ -2,14 +2,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createUsageMeter, usageBetween } from '../../actors/kubelet/usage.ts';
-import type { Reading } from '../../actors/kubelet/usage.ts';
-import type { Core } from '../../actors/peer/core.ts';
-import { createUsages } from '../../actors/peer/usage.ts';
-import type { UsageMessage } from '../../actors/peer/usage.ts';
-import type { PodContext } from '../../actors/pod/context.ts';
+import { createUsageMeter, usageBetween } from '../../actors/agents/kubelet/usage.ts';
+import type { Reading } from '../../actors/agents/kubelet/usage.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createUsages } from '../../actors/serving/usage.ts';
+import type { UsageMessage } from '../../actors/serving/usage.ts';
+import type { PodContext } from '../../actors/agents/pod/context.ts';
 import type { PeerServices, RuntimeResult } from '../../actors/services.ts';
-import { goDuration } from '../../cluster/api/time.ts';
+import { goDuration } from '../../cluster/objects/time.ts';
 import { nodeName, peerId } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';

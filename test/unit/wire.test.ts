@@ -4,7 +4,7 @@ import { Packr } from 'msgpackr';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsRequest } from '../../cluster/api/request.ts';
-import type { KubeObject } from '../../cluster/api/types.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Beat, FeedBatch } from '../../cluster/gossip/types.ts';
 import { index, nodeName, objectKey, peerId, resourceName, revision, term, uid } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';

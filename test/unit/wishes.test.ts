@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Core } from '../../actors/peer/core.ts';
-import { createWishlist } from '../../actors/peer/wishlist.ts';
-import { granted, obstacle } from '../../actors/peer/wishes.ts';
-import type { Wish } from '../../actors/peer/wishes.ts';
+import type { Core } from '../../actors/core/core.ts';
+import { createWishlist } from '../../actors/membership/wishlist.ts';
+import { granted, obstacle } from '../../actors/membership/wishes.ts';
+import type { Wish } from '../../actors/membership/wishes.ts';
 import { index, peerId } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogMember } from '../../cluster/log/types.ts';

@@ -6,8 +6,8 @@
 
 import { flag } from '../query.ts';
 import type { Query } from '../query.ts';
-import { parseFieldSelector } from '../selector.ts';
-import { nameError } from '../names.ts';
+import { parseFieldSelector } from '../../objects/selector.ts';
+import { nameError } from '../../objects/names.ts';
 
 export type Attributes = ResourceAttributes | PathAttributes;
 

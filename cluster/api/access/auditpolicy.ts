@@ -4,7 +4,7 @@
 // pkg/apis/audit/validation. What always holds: the first rule that fits decides; what no rule fits is not
 // written down.
 
-import { nameError } from '../names.ts';
+import { nameError } from '../../objects/names.ts';
 import type { UserInfo } from '../request.ts';
 import { invalid, notSupported, required } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';

@@ -12,7 +12,7 @@ import { sameJson } from '../resources/validate.ts';
 import type { ResourceRoute } from '../route.ts';
 import { badRequest, forbidden, isProblem, notFound } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, PolicyRule, Role, RoleBinding } from '../types.ts';
+import type { KubeObject, PolicyRule, Role, RoleBinding } from '../../objects/types.ts';
 import { authorize, mastersGroup, rulesFor, rulesOf } from './authorize.ts';
 import { listText, missingRules, ruleText } from './rules.ts';
 

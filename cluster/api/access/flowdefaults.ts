@@ -4,7 +4,7 @@
 // is about stands below it, as in the table of roles; without such a line it is about everything.
 // Source: Kubernetes, apiserver/pkg/apis/flowcontrol/bootstrap.
 
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 
 const apiVersion = 'flowcontrol.apiserver.k8s.io/v1';
 export const autoUpdateSpec = 'apf.kubernetes.io/autoupdate-spec';

@@ -8,7 +8,7 @@ import { objectKey, resourceName } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { UserInfo } from '../request.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes, ResourceAttributes } from './attributes.ts';
 

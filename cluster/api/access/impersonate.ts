@@ -5,7 +5,7 @@
 // of their own. Source: Kubernetes, "User impersonation"; apiserver endpoints/filters/impersonation.go.
 
 import type { State } from '../../state/state.ts';
-import { nameError } from '../names.ts';
+import { nameError } from '../../objects/names.ts';
 import type { ApiRequest, UserInfo } from '../request.ts';
 import { badRequest } from '../status.ts';
 import type { Problem } from '../status.ts';

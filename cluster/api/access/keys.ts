@@ -13,9 +13,9 @@ import { limits } from '../../limits.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
-import { updateOp } from '../objects.ts';
-import { rfc3339 } from '../time.ts';
-import type { KubeObject } from '../types.ts';
+import { updateOp } from '../../objects/objects.ts';
+import { rfc3339 } from '../../objects/time.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { decodeBase64url, encodeBase64url } from './base64url.ts';
 
 const tokenKeysName = 'service-accounts';

@@ -8,10 +8,10 @@
 import { objectKey, resourceName } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import { resources } from '../objects.ts';
+import { resources } from '../../objects/objects.ts';
 import type { UserInfo } from '../request.ts';
-import { textAt } from '../resources/fields.ts';
-import type { KubeObject, Pod } from '../types.ts';
+import { textAt } from '../../objects/fields.ts';
+import type { KubeObject, Pod } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes, ResourceAttributes } from './attributes.ts';
 import type { Decision } from './authorize.ts';

@@ -4,8 +4,8 @@
 // graph.go (AddPod).
 // What always holds: all in the pod's own namespace; a mirror pod, which a node made itself, opens nothing.
 
-import { at, listAt, textAt } from '../resources/fields.ts';
-import type { Pod } from '../types.ts';
+import { at, listAt, textAt } from '../../objects/fields.ts';
+import type { Pod } from '../../objects/types.ts';
 
 export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 

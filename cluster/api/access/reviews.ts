@@ -15,8 +15,8 @@ import { invalid as invalidValue, required, forbidden, sameJson } from '../resou
 import type { Errors } from '../resources/validate.ts';
 import { badRequest, invalid, isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import { rfc3339 } from '../time.ts';
-import type { PolicyRule } from '../types.ts';
+import { rfc3339 } from '../../objects/time.ts';
+import type { PolicyRule } from '../../objects/types.ts';
 import type { Attributes } from './attributes.ts';
 import { authorize, rulesFor } from './authorize.ts';
 import { shownUser } from './tokenreview.ts';

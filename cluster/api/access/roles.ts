@@ -8,7 +8,7 @@
 // metrics.k8s.io metrics-server's manifests.
 
 import { rbacGroup } from '../resources/rbac.ts';
-import type { PolicyRule, Role, RoleBinding, Subject } from '../types.ts';
+import type { PolicyRule, Role, RoleBinding, Subject } from '../../objects/types.ts';
 
 const table = `
 cluster-admin

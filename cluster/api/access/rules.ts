@@ -5,7 +5,7 @@
 // resourceNames names all.
 
 import { limits } from '../../limits.ts';
-import type { PolicyRule } from '../types.ts';
+import type { PolicyRule } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 

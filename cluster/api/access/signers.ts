@@ -13,7 +13,7 @@ import { sameJson } from '../resources/validate.ts';
 import type { ResourceRoute } from '../route.ts';
 import { forbidden } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { CertificateSigningRequest, Condition, KubeObject } from '../types.ts';
+import type { CertificateSigningRequest, Condition, KubeObject } from '../../objects/types.ts';
 import { authorize, mastersGroup } from './authorize.ts';
 
 interface Deciding { readonly route: ResourceRoute; readonly user: UserInfo; readonly state: State }

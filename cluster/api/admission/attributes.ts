@@ -7,7 +7,7 @@
 import type { JsonObject } from '../body.ts';
 import { problem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, StatusCause } from '../types.ts';
+import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { Writing } from '../write.ts';
 
 export type Operation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';

@@ -10,7 +10,7 @@
 import { isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
 import { qosClass } from '../resources/podspec.ts';
-import type { KubeObject, Pod } from '../types.ts';
+import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from './attributes.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';

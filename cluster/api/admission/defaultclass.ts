@@ -2,12 +2,12 @@
 // volumes a StorageClass. Of several defaults the newest counts.
 // Source of facts: Kubernetes plugin/pkg/admission: network/defaultingressclass, storage/storageclass.
 
-import { at } from '../resources/fields.ts';
+import { at } from '../../objects/fields.ts';
 import { resourceName } from '../../ids.ts';
 import type { ResourceName } from '../../ids.ts';
 import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import type { Admission } from './attributes.ts';
 
 interface Classed {

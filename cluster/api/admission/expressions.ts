@@ -23,7 +23,7 @@ import { listOf, mapOf, objectType, opaque, types } from '../cel/types.ts';
 import type { CelType, ObjectType } from '../cel/types.ts';
 import { fromJson, isFault, JsonMap } from '../cel/values.ts';
 import type { JsonFields, Value } from '../cel/values.ts';
-import type { KubeObject, Namespace } from '../types.ts';
+import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { limits } from '../../limits.ts';
 import type { Admission } from './attributes.ts';
 

@@ -6,12 +6,12 @@
 
 import { objectKey } from '../../ids.ts';
 import { get } from '../../state/query.ts';
-import { resources } from '../objects.ts';
+import { resources } from '../../objects/objects.ts';
 import { registryOf } from '../registry.ts';
-import { matchesSelector } from '../selector.ts';
+import { matchesSelector } from '../../objects/selector.ts';
 import { notFound } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, LabelSelector, Namespace } from '../types.ts';
+import type { KubeObject, LabelSelector, Namespace } from '../../objects/types.ts';
 import type { Admission } from './attributes.ts';
 
 export interface ResourceRule {

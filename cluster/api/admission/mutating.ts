@@ -20,7 +20,7 @@ import { isPatchRefusal, jsonPatch } from '../patch/json.ts';
 import type { Schema } from '../resource.ts';
 import { isProblem, problem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { decodeAs } from '../write.ts';
 import { denied } from './attributes.ts';
 import type { Admission } from './attributes.ts';

@@ -16,7 +16,7 @@ import { decodeBase64Text } from '../resources/base64.ts';
 import type { Resource } from '../resource.ts';
 import { isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { decodeAs } from '../write.ts';
 import type { Admission } from './attributes.ts';
 import { CallFailure, failureOf, hooksOf, internalError, invocationOf, judgement, refusalOf, seenIn,

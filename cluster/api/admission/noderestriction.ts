@@ -10,12 +10,12 @@ import { nodeOf } from '../access/nodes.ts';
 import { claimsOf, mirrorAnnotation, namesIn } from '../access/podreferences.ts';
 import { parseRequest } from '../certificates/request.ts';
 import { kubeletClientSigner, kubeletServingSigner } from '../certificates/signers.ts';
-import { resources } from '../objects.ts';
+import { resources } from '../../objects/objects.ts';
 import { decodeBase64Text } from '../resources/base64.ts';
-import { at, listAt, textAt } from '../resources/fields.ts';
+import { at, listAt, textAt } from '../../objects/fields.ts';
 import { notFound } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, Node, Pod } from '../types.ts';
+import type { KubeObject, Node, Pod } from '../../objects/types.ts';
 import { denied } from './attributes.ts';
 import type { Admission } from './attributes.ts';
 

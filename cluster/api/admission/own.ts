@@ -15,7 +15,7 @@ import type { ApiContext, UserInfo } from '../request.ts';
 import type { Resource } from '../resource.ts';
 import { invalid, isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import type { Writing } from '../write.ts';
 import { admission, mutate, validate } from './chain.ts';
 

@@ -10,7 +10,7 @@ import { types } from '../cel/types.ts';
 import type { CelType } from '../cel/types.ts';
 import { isObject } from '../body.ts';
 import type { Json, JsonObject } from '../body.ts';
-import type { KubeObject, StatusCause } from '../types.ts';
+import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { compileVariables, environmentOf } from './expressions.ts';
 import { mutationObject, patchResults } from './patchtypes.ts';
 

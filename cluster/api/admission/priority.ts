@@ -10,7 +10,7 @@ import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { priorityClasses, systemPriorityClasses } from '../resources/classes.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, Pod } from '../types.ts';
+import type { KubeObject, Pod } from '../../objects/types.ts';
 import { denied } from './attributes.ts';
 import type { Admission } from './attributes.ts';
 

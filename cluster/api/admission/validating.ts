@@ -12,7 +12,7 @@ import type { CelType } from '../cel/types.ts';
 import { isFault, typeName } from '../cel/values.ts';
 import { isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, Namespace } from '../types.ts';
+import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { denied } from './attributes.ts';
 import type { Admission } from './attributes.ts';
 import { bindingsOf, compileVariables, environmentOf, evaluated, messageOf,

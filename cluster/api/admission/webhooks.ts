@@ -27,7 +27,7 @@ import type { Resource } from '../resource.ts';
 import { isProblem, problem } from '../status.ts';
 import type { Problem } from '../status.ts';
 import { storedForm, viewOf } from '../storage.ts';
-import type { KubeObject, LabelSelector } from '../types.ts';
+import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { denied } from './attributes.ts';
 import type { Admission } from './attributes.ts';
 import { bindingsOf, environmentOf } from './expressions.ts';

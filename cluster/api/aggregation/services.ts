@@ -9,7 +9,7 @@ import { resourceName } from '../../ids.ts';
 import type { ResourceName } from '../../ids.ts';
 import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import type { Condition, KubeObject } from '../types.ts';
+import type { Condition, KubeObject } from '../../objects/types.ts';
 
 export interface ApiService extends KubeObject {
   readonly spec: {

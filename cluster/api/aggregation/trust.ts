@@ -18,8 +18,8 @@ import { issueCertificate } from '../certificates/issue.ts';
 import { commonNameOid } from '../certificates/request.ts';
 import { newAuthority, newKeyPair } from '../certificates/selfsigned.ts';
 import { decodeBase64Text, encodeBase64 } from '../resources/base64.ts';
-import { parseTime, rfc3339 } from '../time.ts';
-import type { Secret } from '../types.ts';
+import { parseTime, rfc3339 } from '../../objects/time.ts';
+import type { Secret } from '../../objects/types.ts';
 
 export const trustMapName = 'extension-apiserver-authentication';
 export const trustSecretName = 'front-proxy';

@@ -8,7 +8,7 @@
 import { limits } from '../../limits.ts';
 import { isObject } from '../body.ts';
 import type { Json } from '../body.ts';
-import { parseTime } from '../time.ts';
+import { parseTime } from '../../objects/time.ts';
 import { compareText } from './elements.ts';
 import { isEmpty, readFields, sameFields, union } from './fields.ts';
 import type { Fields } from './fields.ts';

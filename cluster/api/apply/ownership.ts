@@ -14,7 +14,7 @@
 
 import type { Json } from '../body.ts';
 import type { Schema } from '../resource.ts';
-import { rfc3339 } from '../time.ts';
+import { rfc3339 } from '../../objects/time.ts';
 import { compare, fieldsOf } from './compare.ts';
 import type { Comparison } from './compare.ts';
 import { compareText, pathText } from './elements.ts';

@@ -13,7 +13,7 @@ import type { ApiResult } from '../request.ts';
 import type { Resource } from '../resource.ts';
 import { badRequest, conflict, invalid, isProblem, notFound, problem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { ObjectMeta } from '../types.ts';
+import type { ObjectMeta } from '../../objects/types.ts';
 import { immutableUid, otherNamespace, replaceObject } from '../update.ts';
 import { currentObject, decodeAs, writeOptions } from '../write.ts';
 import type { WriteOptions, Writing } from '../write.ts';

@@ -11,7 +11,7 @@ import { apiVersionOf } from '../output.ts';
 import type { Resource, Schema } from '../resource.ts';
 import { isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import type { WriteOptions, Writing } from '../write.ts';
 import { compare } from './compare.ts';
 import { difference, has, pathsOf, setOfPaths } from './fields.ts';

@@ -9,8 +9,8 @@ import { objectKey } from '../../ids.ts';
 import { limits } from '../../limits.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import { resources, serviceNameLabel } from '../objects.ts';
-import type { EndpointSlice, Service } from '../types.ts';
+import { resources, serviceNameLabel } from '../../objects/objects.ts';
+import type { EndpointSlice, Service } from '../../objects/types.ts';
 import type { Address } from './call.ts';
 
 export interface ClientConfig {

@@ -15,7 +15,7 @@ import { limits } from '../../limits.ts';
 import { isObject } from '../body.ts';
 import type { Json } from '../body.ts';
 import type { JsonSchema, ValidationRule } from '../custom/definition.ts';
-import type { StatusCause } from '../types.ts';
+import type { StatusCause } from '../../objects/types.ts';
 import { compile, errorText, evaluate, isProgram, Meter } from './compile.ts';
 import type { Environment, Program } from './compile.ts';
 import { kubernetesFunctions } from './library/kubernetes.ts';

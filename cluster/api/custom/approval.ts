@@ -1,7 +1,7 @@
 // Groups that belong to the Kubernetes community (`*.k8s.io`): a definition in one says who approved it.
 // Source: apiextensions-apiserver pkg/apihelpers (GetAPIApprovalState), pkg/controller/apiapproval.
 
-import type { Condition } from '../types.ts';
+import type { Condition } from '../../objects/types.ts';
 import type { CustomResourceDefinition } from './definition.ts';
 
 const annotationName = 'api-approved.kubernetes.io';

@@ -4,7 +4,7 @@
 import type { Json } from '../body.ts';
 import type { Column } from '../resource.ts';
 import { ageColumn, nameColumn } from '../resources/columns.ts';
-import { humanDuration, parseTime } from '../time.ts';
+import { humanDuration, parseTime } from '../../objects/time.ts';
 import type { CustomVersion, PrinterColumn } from './definition.ts';
 import { parsePath, resultsOf } from './jsonpath.ts';
 import { goNumber } from './values.ts';

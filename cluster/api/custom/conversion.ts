@@ -25,7 +25,7 @@ import { apiVersionOf } from '../output.ts';
 import type { Resource } from '../resource.ts';
 import { problem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 
 /** How the versions of a kind are converted where they differ in more than their names. */
 export interface Conversion {

@@ -7,7 +7,7 @@
 
 import type { Json } from '../body.ts';
 import type { ClientConfig } from '../callout/target.ts';
-import type { Condition, KubeObject } from '../types.ts';
+import type { Condition, KubeObject } from '../../objects/types.ts';
 
 /** JSONSchemaProps. */
 export interface JsonSchema {

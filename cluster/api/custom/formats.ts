@@ -3,8 +3,8 @@
 // Source: apiextensions-apiserver pkg/apiserver/validation/formats.go, kube-openapi pkg/validation/strfmt.
 
 import { parseIpv4, parseIpv6 } from '../resources/names.ts';
-import { parseTime, rfc3339 } from '../time.ts';
-import { nameError } from '../names.ts';
+import { parseTime, rfc3339 } from '../../objects/time.ts';
+import { nameError } from '../../objects/names.ts';
 import type { JsonSchema } from './definition.ts';
 import { matches } from './pattern.ts';
 

@@ -7,7 +7,7 @@
 
 import { isObject } from '../body.ts';
 import type { Json, JsonObject, ParsedBody } from '../body.ts';
-import { withCondition } from '../conditions.ts';
+import { withCondition } from '../../objects/conditions.ts';
 import { conform } from '../decode.ts';
 import type { Conformed } from '../decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
@@ -16,8 +16,8 @@ import { nameColumn, text } from '../resources/columns.ts';
 import { allVerbs, withStatus } from '../resources/kind.ts';
 import { badRequest, isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import { rfc3339 } from '../time.ts';
-import type { KubeObject } from '../types.ts';
+import { rfc3339 } from '../../objects/time.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { cleanupFinalizer, definitionName, storageVersionOf } from './definition.ts';
 import type { CustomResourceDefinition, CustomVersion } from './definition.ts';
 import { mapFields } from './shape.ts';

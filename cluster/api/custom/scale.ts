@@ -6,7 +6,7 @@ import type { Json, JsonObject } from '../body.ts';
 import type { Resource } from '../resource.ts';
 import { invalid } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
-import type { KubeObject, StatusCause } from '../types.ts';
+import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { ScalePaths } from './definition.ts';
 
 const namesOf = (path: string | undefined): readonly string[] =>

@@ -5,7 +5,7 @@ import { isObject } from '../body.ts';
 import type { Json } from '../body.ts';
 import { duplicate, invalid, required, tooMany } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import type { CustomVersion, JsonSchema } from './definition.ts';
 
 const selectableMax = 8;

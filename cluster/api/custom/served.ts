@@ -17,7 +17,7 @@ import { statusOf, withStatus } from '../resources/kind.ts';
 import type { Errors } from '../resources/validate.ts';
 import { badRequest, isProblem } from '../status.ts';
 import type { Problem } from '../status.ts';
-import type { KubeObject, StatusCause } from '../types.ts';
+import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { Conversion } from './conversion.ts';
 import { columnsOf } from './columns.ts';
 import { isTrue, storageVersionOf } from './definition.ts';

@@ -7,7 +7,7 @@
 import { sameContent } from '../../canonical.ts';
 import { forbidden, invalid, required } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
-import type { StatusCause } from '../types.ts';
+import type { StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
 import { patternError } from './pattern.ts';
 

@@ -7,11 +7,11 @@
 // pkg/apihelpers (protected groups).
 
 import { sameContent } from '../../canonical.ts';
-import { nameError } from '../names.ts';
+import { nameError } from '../../objects/names.ts';
 import { validateClient, validateReviewVersions } from '../resources/admissionvalidate.ts';
 import { forbidden, invalid, oneOf, required } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
-import type { KubeObject, StatusCause } from '../types.ts';
+import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { isTrue } from './definition.ts';
 import type {
   CustomNames, CustomResourceDefinition, CustomVersion, JsonSchema, PrinterColumn, ScalePaths,

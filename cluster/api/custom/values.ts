@@ -11,7 +11,7 @@ import { sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
 import { isObject } from '../body.ts';
 import type { Json, JsonObject } from '../body.ts';
-import type { StatusCause } from '../types.ts';
+import type { StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
 import { fitsFormat, formatOf } from './formats.ts';
 import { matches } from './pattern.ts';

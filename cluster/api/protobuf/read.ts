@@ -12,7 +12,7 @@ import { parseJson } from '../json.ts';
 import { definitionName, definitionOf } from '../kinds/table.ts';
 import type { Definition, Field, FieldType, Scalar } from '../kinds/table.ts';
 import { isProblem } from '../status.ts';
-import { rfc3339 } from '../time.ts';
+import { rfc3339 } from '../../objects/time.ts';
 import {
   bytesOf, doubleOf, fieldsOf, isZero, Malformed, packed, part, textOf, varintOf, wholeNumber,
 } from './wire.ts';

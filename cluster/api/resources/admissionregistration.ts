@@ -4,10 +4,10 @@
 
 import { expressionCauses } from '../admission/policyvalidate.ts';
 import type { Column, Resource } from '../resource.ts';
-import type { KubeObject, LabelSelector } from '../types.ts';
+import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { validateMatchConditions, validateMatchResources, validateWebhook } from './admissionvalidate.ts';
 import { ageColumn, nameColumn, selectorText, sizeOf, text, textOf } from './columns.ts';
-import { at, fieldsOf, filled, isMissing, listAt, textAt, withAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, listAt, textAt, withAt } from '../../objects/fields.ts';
 import { sealedStatus, served, statusful } from './kind.ts';
 import { nameErrors } from './names.ts';
 import { among, each, judge, mustBe, named, need, subdomain, unique } from './rules.ts';

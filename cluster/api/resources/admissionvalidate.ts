@@ -1,7 +1,7 @@
 // What webhooks and policies of admission have in common: which requests they are for, and how a webhook is
 // reached. Source: Kubernetes, pkg/apis/admissionregistration/validation, apiserver util/webhook.
 
-import { at, eachAt, fieldsOf, isMissing, listAt, numberAt, textAt, textsAt } from './fields.ts';
+import { at, eachAt, fieldsOf, isMissing, listAt, numberAt, textAt, textsAt } from '../../objects/fields.ts';
 import { labelKeyErrors, nameErrors } from './names.ts';
 import { subdomain } from './rules.ts';
 import { duplicate, invalid, invalidEach, notSupported, required } from './validate.ts';

@@ -5,7 +5,7 @@ import { isAvailable, localCondition } from '../aggregation/services.ts';
 import type { ApiService } from '../aggregation/services.ts';
 import type { Resource } from '../resource.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
-import { at, fieldsOf, filled, isMissing, numberAt, textAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, numberAt, textAt } from '../../objects/fields.ts';
 import { sealedStatus, served, withStatus } from './kind.ts';
 import { nameErrors } from './names.ts';
 import { among, each, judge, named, subdomain } from './rules.ts';

@@ -3,12 +3,12 @@
 // printDaemonSet.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, LabelSelector } from '../types.ts';
-import { matchesSelector } from '../selector.ts';
+import type { KubeObject, LabelSelector } from '../../objects/types.ts';
+import { matchesSelector } from '../../objects/selector.ts';
 import {
   ageColumn, countOf, formatLabels, nameColumn, text, textOf, workloadColumns,
 } from './columns.ts';
-import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from './fields.ts';
+import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { canonicalList } from './podspec.ts';
 import { templateAt, withTemplate } from './podtemplate.ts';

@@ -2,12 +2,12 @@
 // Shoal acts on them yet. Source: Kubernetes, pkg/apis/autoscaling/validation, v2 defaults,
 // printHorizontalPodAutoscaler.
 
-import { canonicalQuantity, compareQuantities } from '../quantity.ts';
+import { canonicalQuantity, compareQuantities } from '../../objects/quantity.ts';
 import type { Column, Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { autoscalerToV1, autoscalerToV2 } from './autoscalingviews.ts';
 import { ageColumn, countOf, nameColumn, text, textOf } from './columns.ts';
-import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from './fields.ts';
+import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { labelKeyErrors } from './names.ts';
 import { among, atLeast, atMost, each, judge, label, named, need, pathSegment } from './rules.ts';

@@ -4,9 +4,9 @@
 //
 // What always holds: the way to v1 and back loses nothing of v2; what is no JSON counts as nothing.
 
-import type { KubeObject } from '../types.ts';
-import { at, fieldsOf, isMissing, listAt, numberAt, withAt, withoutAt } from './fields.ts';
-import type { Fields } from './fields.ts';
+import type { KubeObject } from '../../objects/types.ts';
+import { at, fieldsOf, isMissing, listAt, numberAt, withAt, withoutAt } from '../../objects/fields.ts';
+import type { Fields } from '../../objects/fields.ts';
 
 const prefix = 'autoscaling.alpha.kubernetes.io';
 const kept = {

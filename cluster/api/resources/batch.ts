@@ -1,15 +1,15 @@
 // batch/v1: Job and CronJob. Source: Kubernetes, pkg/apis/batch/v1 (defaults), pkg/apis/batch/validation,
 // pkg/registry/batch/job (the generated selector), printJob and printCronJob.
 
-import { matchesSelector } from '../selector.ts';
+import { matchesSelector } from '../../objects/selector.ts';
 import type { Resource } from '../resource.ts';
-import { humanDuration, parseTime } from '../time.ts';
-import type { KubeObject, LabelSelector } from '../types.ts';
+import { humanDuration, parseTime } from '../../objects/time.ts';
+import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import {
   ageColumn, nameColumn, selectorText, since, sizeOf, text, textOf, wide, workloadColumns,
 } from './columns.ts';
 import { scheduleError, zoneMs } from './cron.ts';
-import { at, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt, withoutAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt, withoutAt } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { nameErrors } from './names.ts';
 import { containerColumns, templateAt, withTemplate } from './podtemplate.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, ValidatePodBinding.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, ObjectReference, StatusCause } from '../types.ts';
+import type { KubeObject, ObjectReference, StatusCause } from '../../objects/types.ts';
 import { nameColumn } from './columns.ts';
 import { kind } from './kind.ts';
 import { nameErrors } from './names.ts';

@@ -4,13 +4,13 @@
 // printCertificateSigningRequest.
 
 import type { Asker, Resource } from '../resource.ts';
-import { humanDuration, rfc3339 } from '../time.ts';
-import type { KubeObject } from '../types.ts';
+import { humanDuration, rfc3339 } from '../../objects/time.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { parseRequest } from '../certificates/request.ts';
 import { decodeBase64, decodeBase64Text } from './base64.ts';
 import { ageColumn, nameColumn, text, textOf } from './columns.ts';
-import { at, fieldsOf, isMissing, listAt, numberAt, textAt, withAt } from './fields.ts';
-import type { Fields } from './fields.ts';
+import { at, fieldsOf, isMissing, listAt, numberAt, textAt, withAt } from '../../objects/fields.ts';
+import type { Fields } from '../../objects/fields.ts';
 import { served, statusOf, statusStrategy, withStatus } from './kind.ts';
 import { label, subdomain } from './rules.ts';
 import { each, judge, need, onUpdate, unique } from './rules.ts';

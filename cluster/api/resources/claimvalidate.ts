@@ -1,7 +1,7 @@
 // What makes a claim of devices valid: its requests, their constraints, and what is told to drivers.
 // Source: Kubernetes, pkg/apis/resource/validation (validateDeviceClaim).
 
-import { at, fieldsOf, isMissing, listAt, textAt, textsAt } from './fields.ts';
+import { at, fieldsOf, isMissing, listAt, textAt, textsAt } from '../../objects/fields.ts';
 import { label, subdomain } from './rules.ts';
 import {
   duplicate, invalid, invalidEach, notSupported, required, tooLong, tooMany,

@@ -3,9 +3,9 @@
 
 import { resourceName } from '../../ids.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, countOf, flagOf, nameColumn, textOf } from './columns.ts';
-import { fieldsOf, filled, listAt, numberAt, textAt } from './fields.ts';
+import { fieldsOf, filled, listAt, numberAt, textAt } from '../../objects/fields.ts';
 import { served } from './kind.ts';
 import { labelKeyErrors } from './names.ts';
 import { validateToleration } from './podvalidate.ts';

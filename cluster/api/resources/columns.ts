@@ -2,10 +2,10 @@
 // Kubernetes (pkg/printers/internalversion); kubectl only lays it out.
 
 import type { Column } from '../resource.ts';
-import { formatSelector } from '../selector.ts';
-import { humanDuration, parseTime } from '../time.ts';
-import type { KubeObject, LabelSelector, PodSpec } from '../types.ts';
-import { at, isMissing, listAt, numberAt } from './fields.ts';
+import { formatSelector } from '../../objects/selector.ts';
+import { humanDuration, parseTime } from '../../objects/time.ts';
+import type { KubeObject, LabelSelector, PodSpec } from '../../objects/types.ts';
+import { at, isMissing, listAt, numberAt } from '../../objects/fields.ts';
 import type { Loose } from './validate.ts';
 
 type Cell = string | number | boolean;

@@ -2,7 +2,7 @@
 
 import { limits } from '../../limits.ts';
 import type { Resource } from '../resource.ts';
-import type { ConfigMap, KubeObject, StatusCause } from '../types.ts';
+import type { ConfigMap, KubeObject, StatusCause } from '../../objects/types.ts';
 import { decodeBase64 } from './base64.ts';
 import { ageColumn, count, nameColumn } from './columns.ts';
 import { validateFrozen, validateKeys } from './datamap.ts';

@@ -1,8 +1,8 @@
 // What makes the containers of a pod valid: names, images, ports, environment, resources.
 // Source: Kubernetes, pkg/apis/core/validation (validateContainers, validateInitContainers).
 
-import { compareQuantities, parseQuantity, quantityFormatMessage } from '../quantity.ts';
-import type { Container, EnvVar, PodSpec, ResourceList } from '../types.ts';
+import { compareQuantities, parseQuantity, quantityFormatMessage } from '../../objects/quantity.ts';
+import type { Container, EnvVar, PodSpec, ResourceList } from '../../objects/types.ts';
 import {
   configKeyErrors, envNameErrors, ipMessage, isIp, labelKeyErrors, nameErrors, portNameErrors,
   portNumberErrors,

@@ -1,6 +1,6 @@
 // What ConfigMap and Secret share: keys that are file names, a size, and being frozen.
 
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { configKeyErrors } from './names.ts';
 import { forbidden, invalidEach, sameJson, sortedEntries } from './validate.ts';
 import type { Errors } from './validate.ts';

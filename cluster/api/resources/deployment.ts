@@ -2,7 +2,7 @@
 // Source: Kubernetes, apps/v1 SetDefaults_Deployment and ValidateDeployment.
 
 import type { Resource } from '../resource.ts';
-import type { Deployment, KubeObject, StatusCause } from '../types.ts';
+import type { Deployment, KubeObject, StatusCause } from '../../objects/types.ts';
 import { ageColumn, count, nameColumn, text, workloadColumns } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';
 import { forbidden, invalid, nonNegative, nonNegativeMessage, oneOf } from './validate.ts';

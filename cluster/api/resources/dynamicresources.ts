@@ -1,12 +1,12 @@
 // resource.k8s.io/v1 (dynamic resource allocation): what drivers offer, and what pods claim of it. Nothing in
 // Shoal allocates yet. Source: Kubernetes, pkg/apis/resource/validation and v1 defaults, printResourceClaim.
 
-import { canonicalQuantity } from '../quantity.ts';
+import { canonicalQuantity } from '../../objects/quantity.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf } from './columns.ts';
 import { validateDriver, validateOpaque, validateRequests, validateSelectors } from './claimvalidate.ts';
-import { at, fieldsOf, filled, isMissing, listAt, textAt, textsAt, withAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
 import { sealedStatus, served, statusful } from './kind.ts';
 import { labelKeyErrors } from './names.ts';
 import { each, fixed, judge, label, named, onUpdate, subdomain, unique } from './rules.ts';

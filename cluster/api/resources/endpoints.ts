@@ -2,9 +2,9 @@
 // Source: Kubernetes, pkg/apis/core/validation (validateEndpointSubsets) and printEndpoints.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
-import { at, eachAt, fieldsOf, isMissing, listAt, textAt, withAt } from './fields.ts';
+import { at, eachAt, fieldsOf, isMissing, listAt, textAt, withAt } from '../../objects/fields.ts';
 import { served } from './kind.ts';
 import {
   ipMessage, isIp, labelKeyErrors, nameErrors, parseIpv4, parseIpv6, portNumberErrors, specialAddressErrors,

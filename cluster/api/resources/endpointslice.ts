@@ -3,7 +3,7 @@
 
 import { limits } from '../../limits.ts';
 import type { Resource } from '../resource.ts';
-import type { EndpointSlice, KubeObject, StatusCause } from '../types.ts';
+import type { EndpointSlice, KubeObject, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { kind } from './kind.ts';
 import {

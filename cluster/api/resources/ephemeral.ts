@@ -3,7 +3,7 @@
 // Source: Kubernetes, pkg/apis/core/validation (validateEphemeralContainers,
 // ValidatePodEphemeralContainersUpdate), and its list of fields that may be set.
 
-import type { EphemeralContainer, PodSpec } from '../types.ts';
+import type { EphemeralContainer, PodSpec } from '../../objects/types.ts';
 import { validateContainer } from './containervalidate.ts';
 import { forbidden, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/core/validation/events.go and printEvent.
 
 import type { Resource } from '../resource.ts';
-import type { KubeEvent, KubeObject, StatusCause } from '../types.ts';
+import type { KubeEvent, KubeObject, StatusCause } from '../../objects/types.ts';
 import { count, nameColumn, since, text, wide } from './columns.ts';
 import { kind } from './kind.ts';
 import { labelKeyErrors } from './names.ts';

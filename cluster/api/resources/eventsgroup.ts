@@ -2,9 +2,9 @@
 // Source: Kubernetes, pkg/apis/events/v1 (conversions), pkg/apis/core/validation/events.go.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { event, validateEvent } from './event.ts';
-import { at, fieldsOf, isMissing, numberAt, textAt } from './fields.ts';
+import { at, fieldsOf, isMissing, numberAt, textAt } from '../../objects/fields.ts';
 import { served } from './kind.ts';
 import { judge, onCreate, onUpdate } from './rules.ts';
 import { immutable, invalid, required, sameJson } from './validate.ts';

@@ -2,9 +2,9 @@
 // Source: Kubernetes, pkg/apis/flowcontrol/validation and v1 defaults, printFlowSchema.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf } from './columns.ts';
-import { at, fieldsOf, filled, isMissing, listAt, numberAt, numbersOf, textAt, textsAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, listAt, numberAt, numbersOf, textAt, textsAt } from '../../objects/fields.ts';
 import { sealedStatus, served, statusful } from './kind.ts';
 import { nameErrors } from './names.ts';
 import { atLeast, each, judge, named, subdomain } from './rules.ts';

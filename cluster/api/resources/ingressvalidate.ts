@@ -1,7 +1,7 @@
 // What makes an Ingress valid: hosts, paths, backends, certificates.
 // Source: Kubernetes, pkg/apis/networking/validation (ValidateIngressSpec).
 
-import { at, eachAt, fieldsOf, isMissing, listAt, textAt } from './fields.ts';
+import { at, eachAt, fieldsOf, isMissing, listAt, textAt } from '../../objects/fields.ts';
 import { isIp, nameErrors, portNameErrors, portNumberErrors } from './names.ts';
 import { pathSegment, subdomain } from './rules.ts';
 import { invalid, invalidEach, notSupported, required } from './validate.ts';

@@ -4,7 +4,7 @@ import { assert } from '../../assert.ts';
 import { schemaOfKind } from '../kinds/schema.ts';
 import { definitionName, definitionOf } from '../kinds/table.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { sameJson } from './validate.ts';
 
 /** In the order in which Kubernetes' discovery lists them. */

@@ -1,7 +1,7 @@
 // Lease: who holds something, and until when. Source: Kubernetes, coordination/v1 ValidateLeaseSpec.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Lease, StatusCause } from '../types.ts';
+import type { KubeObject, Lease, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { kind } from './kind.ts';
 import { refuse, refusedInLeaseSpec } from './unsupported.ts';

@@ -2,9 +2,9 @@
 // asks (`../usage.ts`), never stored, and so they can only be read.
 // Source: metrics.k8s.io/v1beta1; columns and definitions as metrics-server serves them.
 
-import { formatQuantity, parseQuantity } from '../quantity.ts';
+import { formatQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Column, ObjectSchema, Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { nameColumn } from './columns.ts';
 import { kind } from './kind.ts';
 

@@ -1,10 +1,10 @@
 // Rules for the names inside objects: ports, environment variables, keys of ConfigMaps, addresses, labels of
-// templates and selectors. The names of objects, label keys and label values: `cluster/api/names.ts`.
+// templates and selectors. The names of objects, label keys and label values: `cluster/objects/names.ts`.
 //
 // Source: apimachinery util/validation. Each function gives the messages for what is wrong; none: right.
 
-import { labelKeyError, labelValueError, nameError } from '../names.ts';
-import type { NameRule } from '../names.ts';
+import { labelKeyError, labelValueError, nameError } from '../../objects/names.ts';
+import type { NameRule } from '../../objects/names.ts';
 import { invalid, rangeMessage, sortedEntries } from './validate.ts';
 import type { Errors } from './validate.ts';
 

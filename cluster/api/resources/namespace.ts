@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/registry/core/namespace and core/v1 SetDefaults_Namespace.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Namespace, StatusCause } from '../types.ts';
+import type { KubeObject, Namespace, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { allVerbs, kind, statusStrategy, withStatus } from './kind.ts';
 import { labelKeyErrors } from './names.ts';

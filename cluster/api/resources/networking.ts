@@ -2,10 +2,10 @@
 // on them yet. Source: Kubernetes, pkg/apis/networking/validation and pkg/printers/internalversion.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, selectorText, text, textOf } from './columns.ts';
 import { cidrContains, cidrErrors, parseCidr } from './cidr.ts';
-import { at, eachAt, fieldsOf, filled, isMissing, listAt, textAt, textsAt, withAt } from './fields.ts';
+import { at, eachAt, fieldsOf, filled, isMissing, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
 import { validateIngress, validateTypedReference } from './ingressvalidate.ts';
 import { served, statusful } from './kind.ts';
 import { canonicalIp, isIp, portNameErrors, portNumberErrors } from './names.ts';

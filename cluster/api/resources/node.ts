@@ -1,9 +1,9 @@
 // Node: a peer, as the scheduler and people see it. The peer itself writes it; people cordon and taint it.
 // Source: Kubernetes, pkg/apis/core/validation (ValidateNode) and printNode.
 
-import { compareQuantities, quantityFormatMessage } from '../quantity.ts';
+import { compareQuantities, quantityFormatMessage } from '../../objects/quantity.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Node, ResourceList, StatusCause, Taint } from '../types.ts';
+import type { KubeObject, Node, ResourceList, StatusCause, Taint } from '../../objects/types.ts';
 import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy } from './kind.ts';
 import { labelKeyErrors, labelValueErrors } from './names.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/registry/core/pod and pkg/printers/internalversion (printPod).
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Pod, PodSpec, StatusCause } from '../types.ts';
+import type { KubeObject, Pod, PodSpec, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { validateEphemeralContainers } from './ephemeral.ts';
 import { kind, statusOf, statusStrategy, withStatus } from './kind.ts';

@@ -1,8 +1,8 @@
 // The words in which a pod is summed up: READY, STATUS, RESTARTS. kubectl users know them by heart, so they
 // follow Kubernetes' printPod case by case (pkg/printers/internalversion).
 
-import { parseTime } from '../time.ts';
-import type { ContainerState, ContainerStatus, Pod } from '../types.ts';
+import { parseTime } from '../../objects/time.ts';
+import type { ContainerState, ContainerStatus, Pod } from '../../objects/types.ts';
 import { since } from './columns.ts';
 import type { Loose } from './validate.ts';
 

@@ -5,8 +5,8 @@
 // What always holds: a default never overwrites what is there, and defaulting twice changes nothing more.
 
 import { limits } from '../../limits.ts';
-import { canonicalQuantity, parseQuantity } from '../quantity.ts';
-import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../types.ts';
+import { canonicalQuantity, parseQuantity } from '../../objects/quantity.ts';
+import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../../objects/types.ts';
 import type { Loose } from './validate.ts';
 
 type LooseSpec = Loose<PodSpec>;

@@ -2,10 +2,10 @@
 // Source: Kubernetes, core/v1 defaults, ValidatePodTemplate, ValidateReplicationControllerSpec.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, PodTemplateSpec } from '../types.ts';
+import type { KubeObject, PodTemplateSpec } from '../../objects/types.ts';
 import { ageColumn, countOf, formatLabels, nameColumn, text, wide, workloadColumns } from './columns.ts';
-import { at, fieldsOf, isMissing, numberAt, numbersOf, withAt } from './fields.ts';
-import type { Fields } from './fields.ts';
+import { at, fieldsOf, isMissing, numberAt, numbersOf, withAt } from '../../objects/fields.ts';
+import type { Fields } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { validatePodTemplate, validateTemplate } from './podvalidate.ts';
 import { defaultPodSpec } from './podspec.ts';

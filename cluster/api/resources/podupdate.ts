@@ -3,7 +3,7 @@
 // Source: Kubernetes, pkg/apis/core/validation (ValidatePodUpdate).
 
 import { canonicalText } from '../../canonical.ts';
-import type { PodSpec, Toleration } from '../types.ts';
+import type { PodSpec, Toleration } from '../../objects/types.ts';
 import { validatePodSpec } from './podvalidate.ts';
 import { forbidden, int32Max, invalid, rangeMessage, required, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';

@@ -1,7 +1,7 @@
 // What makes a pod's specification valid, for Pod, ReplicaSet and Deployment; its containers are judged in
 // `containervalidate.ts`. Source: Kubernetes, pkg/apis/core/validation.
 
-import type { PodSpec, PodTemplateSpec, Toleration } from '../types.ts';
+import type { PodSpec, PodTemplateSpec, Toleration } from '../../objects/types.ts';
 import { validateContainers } from './containervalidate.ts';
 import {
   labelKeyErrors, labelValueErrors, nameErrors, validateAnnotations, validateLabels,

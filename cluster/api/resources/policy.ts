@@ -3,7 +3,7 @@
 
 import type { Resource } from '../resource.ts';
 import { ageColumn, countOf, nameColumn, textOf } from './columns.ts';
-import { fieldsOf } from './fields.ts';
+import { fieldsOf } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { validateAmountOrPercent } from './rolling.ts';
 import { among, atLeast, each, judge, selector } from './rules.ts';

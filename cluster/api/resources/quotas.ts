@@ -2,12 +2,12 @@
 // Source: Kubernetes, ValidateLimitRange, ValidateResourceQuotaSpec, SetDefaults_LimitRangeItem, and
 // printResourceQuota.
 
-import { canonicalQuantity, compareQuantities, parseQuantity, quantityValue } from '../quantity.ts';
+import { canonicalQuantity, compareQuantities, parseQuantity, quantityValue } from '../../objects/quantity.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, createdAtColumn, nameColumn, text } from './columns.ts';
-import { at, fieldsOf, listAt, textAt, textsAt, withAt } from './fields.ts';
-import type { Fields } from './fields.ts';
+import { at, fieldsOf, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
+import type { Fields } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { labelKeyErrors } from './names.ts';
 import { canonicalList } from './podspec.ts';

@@ -6,7 +6,7 @@
 
 import { schemaOf } from '../kinds/schema.ts';
 import type { Column, Resource } from '../resource.ts';
-import type { KubeObject, PolicyRule, Role, RoleBinding, RoleRef, StatusCause, Subject } from '../types.ts';
+import type { KubeObject, PolicyRule, Role, RoleBinding, RoleRef, StatusCause, Subject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, wide } from './columns.ts';
 import { kind } from './kind.ts';
 import { nameErrors } from './names.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/apps/validation (ValidatePositiveIntOrPercent,
 // ValidateRollingUpdateDaemonSet).
 
-import type { Fields } from './fields.ts';
+import type { Fields } from '../../objects/fields.ts';
 import { invalid, nonNegativeMessage } from './validate.ts';
 import type { Errors } from './validate.ts';
 

@@ -4,9 +4,9 @@
 // Paths are those of `eachAt` in fields.ts. Source: apimachinery util/validation, and each API group's own.
 // What always holds: errors come in the order of the list.
 
-import { compareQuantities, quantityFormatMessage } from '../quantity.ts';
-import type { KubeObject, LabelSelector, StatusCause } from '../types.ts';
-import { at, eachAt, fieldsOf, isMissing } from './fields.ts';
+import { compareQuantities, quantityFormatMessage } from '../../objects/quantity.ts';
+import type { KubeObject, LabelSelector, StatusCause } from '../../objects/types.ts';
+import { at, eachAt, fieldsOf, isMissing } from '../../objects/fields.ts';
 import { labelKeyErrors, nameErrors, validateLabels } from './names.ts';
 import { validateLabelSelector } from './workload.ts';
 import {

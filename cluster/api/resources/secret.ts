@@ -3,7 +3,7 @@
 
 import { limits } from '../../limits.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Secret, StatusCause } from '../types.ts';
+import type { KubeObject, Secret, StatusCause } from '../../objects/types.ts';
 import { decodeBase64, decodeBase64Text, encodeBase64 } from './base64.ts';
 import { ageColumn, count, nameColumn, text } from './columns.ts';
 import { validateFrozen, validateKeys } from './datamap.ts';

@@ -1,7 +1,7 @@
 // What makes the security contexts of a pod and its containers valid.
 // Source: Kubernetes, pkg/apis/core/validation (ValidateSecurityContext, ValidatePodSecurityContext).
 
-import type { ContainerSecurityContext, PodSecurityContext, SeccompProfile } from '../types.ts';
+import type { ContainerSecurityContext, PodSecurityContext, SeccompProfile } from '../../objects/types.ts';
 import { int32Max, invalid, notSupported, rangeMessage, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 

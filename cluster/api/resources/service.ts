@@ -3,7 +3,7 @@
 // Source: Kubernetes, core/v1 SetDefaults_Service, pkg/registry/core/service and printService.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject, Service, ServicePort } from '../types.ts';
+import type { KubeObject, Service, ServicePort } from '../../objects/types.ts';
 import { ageColumn, formatLabels, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';
 import { validateService } from './servicevalidate.ts';

@@ -1,6 +1,6 @@
 // What makes a Service valid. Source: Kubernetes, pkg/apis/core/validation (ValidateService).
 
-import type { ServicePort, StatusCause } from '../types.ts';
+import type { ServicePort, StatusCause } from '../../objects/types.ts';
 import {
   ipMessage, isIp, labelKeyErrors, nameErrors, parseIpv4, portNameErrors, portNumberErrors, validateLabels,
 } from './names.ts';

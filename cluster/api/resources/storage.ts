@@ -3,12 +3,12 @@
 // Source: Kubernetes, pkg/apis/storage/validation, SetDefaults_*, and pkg/printers/internalversion.
 
 import type { Resource } from '../resource.ts';
-import type { KubeObject } from '../types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, flagOf, nameColumn, sizeOf, text, textOf } from './columns.ts';
-import { at, fieldsOf, filled, listAt, textAt, textsAt, withAt } from './fields.ts';
+import { at, fieldsOf, filled, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
 import { sealedStatus, served, statusful } from './kind.ts';
 import { labelKeyErrors } from './names.ts';
-import { canonicalQuantity } from '../quantity.ts';
+import { canonicalQuantity } from '../../objects/quantity.ts';
 import {
   among, amount, atLeast, each, fixed, frozen, judge, need, onUpdate, qualified, selector, shaped, subdomain,
   unique, named,

@@ -4,7 +4,7 @@
 // Source: apimachinery util/validation/field. `StatusCause.message` is what follows the path:
 // `Invalid value: -1: must be greater than or equal to 0`.
 
-import type { StatusCause } from '../types.ts';
+import type { StatusCause } from '../../objects/types.ts';
 
 export type Errors = StatusCause[];
 

@@ -2,12 +2,12 @@
 // the provisioners that do. Source: Kubernetes, pkg/apis/core/validation (ValidatePersistentVolumeSpec,
 // ValidatePersistentVolumeClaimSpec, their updates), core/v1 defaults, printPersistentVolume.
 
-import { compareQuantities } from '../quantity.ts';
+import { compareQuantities } from '../../objects/quantity.ts';
 import type { Asker, Resource } from '../resource.ts';
-import { rfc3339 } from '../time.ts';
-import type { KubeObject } from '../types.ts';
+import { rfc3339 } from '../../objects/time.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf, wide } from './columns.ts';
-import { at, fieldsOf, filled, isMissing, textAt, textsAt, withAt, withoutAt } from './fields.ts';
+import { at, fieldsOf, filled, isMissing, textAt, textsAt, withAt, withoutAt } from '../../objects/fields.ts';
 import { served, statusStrategy, statusful, withStatus } from './kind.ts';
 import { canonicalList } from './podspec.ts';
 import {

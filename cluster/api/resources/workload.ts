@@ -1,9 +1,9 @@
 // What Deployment and ReplicaSet share: a number of replicas, a selector, a template.
 // Source: Kubernetes, pkg/apis/apps/v1 (defaults) and pkg/apis/apps/validation.
 
-import { matchesSelector } from '../selector.ts';
+import { matchesSelector } from '../../objects/selector.ts';
 import type { Resource } from '../resource.ts';
-import type { KubeObject, LabelSelector, PodTemplateSpec } from '../types.ts';
+import type { KubeObject, LabelSelector, PodTemplateSpec } from '../../objects/types.ts';
 import { selectorText } from './columns.ts';
 import { labelKeyErrors, labelValueErrors, validateLabels } from './names.ts';
 import { validatePodTemplate } from './podvalidate.ts';

@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { send, sessionOf } from '../process/proc.ts';
+import { send, sessionOf } from '../proc.ts';
 
 export interface Guard {
   /** The leader of a session, by its number on this machine. */

@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { UsageCounters } from '../../../cluster/usage.ts';
-import { send } from './proc.ts';
+import { send } from '../proc.ts';
 
 export interface GroupLimits {
   readonly cpuRequestMilli: number;

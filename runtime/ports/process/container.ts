@@ -16,7 +16,7 @@ import { createCollector } from './collector.ts';
 import { commandLine, findProgram } from './image.ts';
 import type { Builtins } from './image.ts';
 import { makeInput } from './input.ts';
-import { isAlive, signalGroup } from './proc.ts';
+import { isAlive, signalGroup } from '../proc.ts';
 import type { ContainerRecord, Life, Records } from './record.ts';
 import { inTerminal, setSize, tellTerminal } from './terminal.ts';
 

@@ -9,7 +9,7 @@ import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:f
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { isAlive, send } from './proc.ts';
+import { isAlive, send } from '../proc.ts';
 import { findTool } from './shim.ts';
 
 export interface Input {

@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { ContainerSpec, PodIdentity, SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
-import { bootId, isAlive } from './proc.ts';
-import type { ProcessIdentity } from './proc.ts';
+import { bootId, isAlive } from '../proc.ts';
+import type { ProcessIdentity } from '../proc.ts';
 
 export interface SandboxRecord {
   readonly id: string; readonly spec: SandboxSpec; readonly ip: string; readonly createdAtMs: number;

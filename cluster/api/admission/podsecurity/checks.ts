@@ -4,7 +4,7 @@
 // What always holds: containers come in Kubernetes' order (init containers, containers, ephemeral ones);
 // names are told as they are, in double quotes.
 
-import type { ObjectMeta } from '../../types.ts';
+import type { ObjectMeta } from '../../../objects/types.ts';
 
 export interface SecurityContext {
   readonly privileged?: boolean;

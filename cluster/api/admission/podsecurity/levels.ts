@@ -7,7 +7,7 @@
 
 import { invalid } from '../../resources/validate.ts';
 import type { Errors } from '../../resources/validate.ts';
-import type { KubeObject, StatusCause } from '../../types.ts';
+import type { KubeObject, StatusCause } from '../../../objects/types.ts';
 import { baselineChecks } from './baseline.ts';
 import type { Check, Finding, Subject } from './checks.ts';
 import { restrictedChecks } from './restricted.ts';

@@ -9,11 +9,11 @@
 import { limits } from '../../../limits.ts';
 import { objectKey } from '../../../ids.ts';
 import { list, get } from '../../../state/query.ts';
-import { controllerOf, resources } from '../../objects.ts';
-import { at } from '../../resources/fields.ts';
+import { controllerOf, resources } from '../../../objects/objects.ts';
+import { at } from '../../../objects/fields.ts';
 import { invalid } from '../../status.ts';
 import type { Problem } from '../../status.ts';
-import type { KubeObject, Namespace, Pod } from '../../types.ts';
+import type { KubeObject, Namespace, Pod } from '../../../objects/types.ts';
 import { denied } from '../attributes.ts';
 import type { Admission } from '../attributes.ts';
 import type { Finding, SecuredContainer, Subject } from './checks.ts';

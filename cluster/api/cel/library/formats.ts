@@ -4,7 +4,7 @@
 // strfmt for uuid, byte, date and datetime.
 
 import { decodeBase64 } from '../../resources/base64.ts';
-import { labelKeyError, labelValueError, nameError } from '../../names.ts';
+import { labelKeyError, labelValueError, nameError } from '../../../objects/names.ts';
 import { global, method, sizeOf } from '../functions.ts';
 import type { Cost, Overload } from '../functions.ts';
 import { parseTimestamp } from '../time.ts';

@@ -2,8 +2,8 @@
 //
 // Source of facts: k8s.io/apiserver pkg/cel/library/quantity.go and semverlib.go, semver.org for the order.
 
-import { formatQuantity, parseQuantity } from '../../quantity.ts';
-import type { Quantity } from '../../quantity.ts';
+import { formatQuantity, parseQuantity } from '../../../objects/quantity.ts';
+import type { Quantity } from '../../../objects/quantity.ts';
 import { global, method, traversal } from '../functions.ts';
 import type { Overload } from '../functions.ts';
 import { Fault, isFault, isInt, Opaque } from '../values.ts';

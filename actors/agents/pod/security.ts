@@ -1,0 +1,23 @@
+// What the security contexts of a pod and of one of its containers come to: the container's own word counts
+// before that of its pod.
+// Source: Kubernetes, "Configure a Security Context for a Pod or Container"; pkg/securitycontext.
+
+import type { Container, Pod } from '../../../cluster/objects/types.ts';
+import type { ContainerSecurity } from '../../../cluster/ports.ts';
+
+export function securityOf({ spec }: Pod, { securityContext: own = {} }: Container): ContainerSecurity {
+  const pod = spec.securityContext ?? {}, { add = [], drop = [] } = own.capabilities ?? {};
+  const user = own.runAsUser ?? pod.runAsUser, group = own.runAsGroup ?? pod.runAsGroup;
+  const groups = [...pod.supplementalGroups ?? [], ...pod.fsGroup === undefined ? [] : [pod.fsGroup]];
+  const seccomp = own.seccompProfile ?? pod.seccompProfile;
+  return {
+    ...user === undefined ? {} : { user }, ...group === undefined ? {} : { group },
+    ...groups.length === 0 ? {} : { groups },
+    ...(own.runAsNonRoot ?? pod.runAsNonRoot) === true ? { nonRoot: true } : {},
+    ...add.length + drop.length === 0 ? {} : { capabilities: { add, drop } },
+    ...own.allowPrivilegeEscalation === false ? { noNewPrivileges: true } : {},
+    ...own.readOnlyRootFilesystem === true ? { readOnlyRoot: true } : {},
+    ...own.privileged === true ? { privileged: true } : {},
+    ...seccomp?.type === 'Unconfined' ? { unconfined: true } : {},
+  };
+}

@@ -1,0 +1,198 @@
+// The CronJob controller: a Job each time the schedule is due, and the last of those that are over kept.
+// Source: Kubernetes, "CronJob", and batch/v1 in the API reference.
+//
+// What always holds: a Job is made in the very command that writes down for which time, so each time has one,
+// whoever dies when. Of times that were missed only the last is made up for.
+
+import { admitOwn, controllerUser } from '../../../../cluster/api/admission/own.ts';
+import { deletion } from '../../../../cluster/api/deletion.ts';
+import { endOf } from '../../../../cluster/objects/job.ts';
+import type { CronJob, Job, JobReference } from '../../../../cluster/objects/job.ts';
+import {
+  controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
+} from '../../../../cluster/objects/objects.ts';
+import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
+import { parseSchedule, zoneMs } from '../../../../cluster/api/resources/cron.ts';
+import { isProblem } from '../../../../cluster/api/status.ts';
+import type { Problem } from '../../../../cluster/api/status.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { limits } from '../../../../cluster/limits.ts';
+import { dependents, get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
+import { timeAfter, timeUpTo } from './times.ts';
+import { noteOf } from '../pod-creation.ts';
+
+export const cronJobController: ControllerDefinition = {
+  name: 'cronjob',
+  component: 'cronjob-controller',
+  keysOf: concerned,
+  allKeys: (state) => list<CronJob>(state, resources.cronJobs).map((one) => keyOf(resources.cronJobs, one)),
+  reconcile: reconcileCronJob,
+};
+
+const user = controllerUser('cronjob-controller');
+
+function concerned(_: State, { key, object }: Change): readonly string[] {
+  const { resource, namespace } = splitKey(key);
+  if (resource === resources.cronJobs) return [key];
+  const owner = resource === resources.jobs ? controllerOf(object) : null;
+  return owner?.kind === 'CronJob' ? [objectKey(resources.cronJobs, namespace, owner.name)] : [];
+}
+
+export function reconcileCronJob(state: State, key: string, context: ReconcileContext): Reconciliation {
+  const cron = get<CronJob>(state, key as ObjectKey);
+  if (cron === null) return nothing;
+  if (isAhead(sinceMs(cron), context.nowWallMs)) {
+    // A leader whose clock was ahead has put the next one off: it counts anew.
+    const status = { ...cron.status, lastScheduleTime: rfc3339(context.nowWallMs) };
+    return { steps: [{ ops: [updateOp(resources.cronJobs, cron, { ...cron, status })] }] };
+  }
+  const jobs = dependents(state, cron.metadata.uid).flatMap(({ key: at, object }) =>
+    splitKey(at).resource === resources.jobs ? [object as Job] : []);
+  const known = lookedAt(cron, jobs), { nowWallMs } = context, { concurrencyPolicy } = cron.spec;
+  const { dueMs, nextMs } = timesOf(cron, nowWallMs);
+  const waits = dueMs === null || (concurrencyPolicy === 'Forbid' && known.active.length > 0);
+  const start: Start = waits ? { notes: [] } : startOf(state, cron, dueMs, context), { made, denied } = start;
+  const replaced = made === undefined || concurrencyPolicy !== 'Replace' ? [] : known.active;
+  const isReplaced = ({ uid }: { readonly uid: string }): boolean => replaced.some((one) => one.uid === uid);
+  const active = [
+    ...known.active.filter((one) => !isReplaced(one)), ...made === undefined ? [] : [referenceTo(made)],
+  ];
+  const status = { ...cron.status, ...known.times, active, ...start.times };
+  const ops = [
+    ...sameContent(status, { active: [], ...cron.status }) ? []
+      : [updateOp(resources.cronJobs, cron, { ...cron, status: shown(status) })],
+    ...made === undefined ? [] : [createOp(resources.jobs, made)],
+  ];
+  const going = deletionOf(cron, jobs.filter(({ metadata }) => isReplaced(metadata)), context);
+  const notes = [...known.notes, ...going.notes, ...start.notes];
+  // Where a quota refuses the next Job, the old ones go all the same, and make room for it.
+  const old = deletionOf(cron, surplusOf(cron, jobs), context);
+  const steps: Step[] = [
+    ...ops.length === 0 ? [] : [{ ops: [...ops, ...going.ops], notes, refused: refused(cron) }],
+    ...old.ops.length === 0 ? [] : [old],
+    ...denied === undefined ? [] : [{ ops: [], denied, refused: refused(cron) }],
+  ];
+  return nextMs === null ? { steps } : { steps, requeueAfterMs: nextMs - nowWallMs };
+}
+
+function deletionOf(cron: CronJob, jobs: readonly Job[], { nowWallMs }: ReconcileContext) {
+  const some = jobs.slice(0, limits.collectedPerCommand);
+  return {
+    ops: some.flatMap((job) =>
+      deletion(resources.jobs, job, { nowWallMs, propagation: 'Background' }) ?? []),
+    notes: some.map(({ metadata }) => noteOf(cron, 'SuccessfulDelete', `Deleted job ${metadata.name}`)),
+  };
+}
+
+const refused = (cron: CronJob): Note =>
+  ({ ...noteOf(cron, 'FailedCreate', 'Error creating job: '), type: 'Warning' });
+
+type Status = NonNullable<CronJob['status']>;
+
+/** An empty list is not there, as Go would have it. */
+function shown({ active, ...status }: Status): Status {
+  return active === undefined || active.length === 0 ? status : { ...status, active };
+}
+
+const referenceTo = ({ apiVersion, kind, metadata: { namespace = '', name, uid } }: Job): JobReference =>
+  ({ apiVersion, kind, namespace, name, uid });
+
+interface Known {
+  readonly active: readonly JobReference[];
+  readonly times: Pick<Status, 'lastSuccessfulTime'>;
+  readonly notes: readonly Note[];
+}
+
+/** Which of the Jobs that it has begun go on, and what became of the others. */
+function lookedAt(cron: CronJob, jobs: readonly Job[]): Known {
+  const active: JobReference[] = [], notes: Note[] = [], { status = {} } = cron;
+  for (const one of status.active ?? []) {
+    const job = jobs.find(({ metadata }) => metadata.uid === one.uid);
+    const end = job === undefined ? null : endOf(job);
+    if (job === undefined) notes.push(noteOf(cron, 'MissingJob', `Active job went missing: ${one.name}`));
+    else if (end === null) active.push(one);
+    else {
+      const what = `Saw completed job: ${one.name}, condition: ${end.type}`;
+      notes.push(noteOf(cron, 'SawCompletedJob', what));
+    }
+  }
+  const last = jobs.map((job) => job.status?.completionTime ?? '').reduce((a, b) => a > b ? a : b, '');
+  const isNews = last > (status.lastSuccessfulTime ?? '');
+  return { active, notes, times: isNews ? { lastSuccessfulTime: last } : {} };
+}
+
+/** Those that are over and beyond what is kept of them, the oldest first. */
+function surplusOf({ spec }: CronJob, jobs: readonly Job[]): readonly Job[] {
+  const kept = { Complete: spec.successfulJobsHistoryLimit ?? 3, Failed: spec.failedJobsHistoryLimit ?? 1 };
+  return Object.entries(kept).flatMap(([type, most]) => {
+    const over = jobs.filter((job) =>
+      endOf(job)?.type === type && job.metadata.deletionTimestamp === undefined);
+    const byAge = [...over].sort((a, b) => age(a) < age(b) ? -1 : 1);
+    return byAge.slice(0, Math.max(0, byAge.length - most));
+  });
+}
+
+const age = ({ status, metadata }: Job): string =>
+  `${status?.startTime ?? metadata.creationTimestamp} ${metadata.name}`;
+
+// ── the next one ─────────────────────────────────────────────────────────────────────────────────────────
+
+const sinceMs = ({ status, metadata }: CronJob): number =>
+  parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? 0;
+
+/** For which time a Job is to be made now, and when the next is due; null: none. */
+interface Times { readonly dueMs: number | null; readonly nextMs: number | null }
+
+function timesOf(cron: CronJob, nowMs: number): Times {
+  const { spec, metadata } = cron, lastMs = sinceMs(cron);
+  const aheadMs = zoneMs(spec.timeZone ?? 'UTC');
+  if (spec.suspend === true || metadata.deletionTimestamp !== undefined || aheadMs === null) {
+    return { dueMs: null, nextMs: null };
+  }
+  const schedule = parseSchedule(spec.schedule);
+  const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
+  // `@every` counts from the last one, however long ago that was.
+  const dueMs = timeUpTo(schedule, lastMs + aheadMs, nowMs + aheadMs);
+  const nextMs = timeAfter(schedule, (dueMs ?? ('everyMs' in schedule ? lastMs : nowMs) + aheadMs));
+  return {
+    dueMs: dueMs === null || dueMs - aheadMs < nowMs - deadlineMs ? null : dueMs - aheadMs,
+    nextMs: nextMs === null ? null : nextMs - aheadMs,
+  };
+}
+
+interface Start {
+  readonly made?: Job;
+  readonly denied?: Problem;
+  /** What is written down of it; nothing where it was denied, so that it is tried again. */
+  readonly times?: Pick<Status, 'lastScheduleTime'>;
+  readonly notes: readonly Note[];
+}
+
+/** Its name is that of its minute: one that is there already was made for it. */
+function startOf(state: State, cron: CronJob, dueMs: number, context: ReconcileContext): Start {
+  const { metadata, spec } = cron.spec.jobTemplate;
+  const name = `${cron.metadata.name}-${Math.floor(dueMs / 60_000)}`;
+  const { namespace = '' } = cron.metadata, times = { lastScheduleTime: rfc3339(dueMs) };
+  if (get(state, objectKey(resources.jobs, namespace, name)) !== null) return { times, notes: [] };
+  const born = newborn({
+    apiVersion: 'batch/v1', kind: 'Job', spec,
+    metadata: {
+      name, namespace, generation: 1, ownerReferences: [ownerReference(cron)],
+      ...metadata?.labels === undefined ? {} : { labels: metadata.labels },
+      annotations: {
+        ...metadata?.annotations, 'batch.kubernetes.io/cronjob-scheduled-timestamp': rfc3339(dueMs),
+      },
+    },
+  }, { uid: context.newUid(), nowWallMs: context.nowWallMs });
+  const whole = jobResource.prepareCreate(jobResource.defaults(born)) as Job;
+  const made = admitOwn(state, jobResource, whole, user, context);
+  if (isProblem(made)) return { denied: made, notes: [] };
+  return { made, times, notes: [noteOf(cron, 'SuccessfulCreate', `Created job ${name}`)] };
+}

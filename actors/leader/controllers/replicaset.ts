@@ -1,0 +1,112 @@
+// The ReplicaSet controller: as many active pods of one template as it should have, adopted, made or deleted.
+// Source: Kubernetes, "ReplicaSet", and pkg/controller/replicaset.
+//
+// What always holds: pods are made or deleted before the status is counted again, and a burst is bounded by
+// `replicaSetBurstMax`; pods that are over or on their way out do not count as replicas.
+
+import { isReady, withCondition } from '../../../cluster/objects/conditions.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { controllerUser } from '../../../cluster/api/admission/own.ts';
+import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { matchesSelector } from '../../../cluster/objects/selector.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { claimable, get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
+import { claim, ownersOf } from './claim.ts';
+import { nothing } from './controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from './controller.ts';
+import { creations, deletions } from './pod-creation.ts';
+import type { Creation } from './pod-creation.ts';
+import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/pod-state.ts';
+import { podFromTemplate } from './pod-template.ts';
+
+export const replicaSetController: ControllerDefinition = {
+  name: 'replicaset',
+  component: 'replicaset-controller',
+  keysOf: (state, change) => ownersOf(state, change, resources.replicaSets, 'ReplicaSet'),
+  allKeys: (state) =>
+    list<ReplicaSet>(state, resources.replicaSets).map((set) => keyOf(resources.replicaSets, set)),
+  reconcile: reconcileReplicaSet,
+};
+
+export function reconcileReplicaSet(state: State, key: string, context: ReconcileContext): Reconciliation {
+  const set = get<ReplicaSet>(state, key as ObjectKey);
+  if (set === null) return nothing;
+  const near = claimable<Pod>(state, resources.pods, set).filter(isActive);
+  const claimed = claim(set, set.spec.selector, near, resources.pods);
+  const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops }] : [];
+  const pods = claimed.own;
+  const surplus = pods.length - (set.spec.replicas ?? 1);
+  if (set.metadata.deletionTimestamp === undefined && steps.length === 0) {
+    if (surplus < 0) {
+      const count = Math.min(-surplus, limits.replicaSetBurstMax);
+      steps.push(...creations(state, creationOf(set, context), count, context));
+    } else if (surplus > 0) {
+      const count = Math.min(surplus, limits.replicaSetBurstMax);
+      steps.push(...deletions(set, deletionOrder(pods).slice(0, count), context));
+    }
+  }
+  // While pods come and go without trouble the count waits for them: it would be out of date at once.
+  if (steps.length > 0 && context.refusal === null) return { steps };
+  const status = statusOf(set, pods, surplus, context);
+  if (!sameContent(set.status ?? {}, status)) {
+    steps.push({ ops: [updateOp(resources.replicaSets, set, { ...set, status })] });
+  }
+  if (steps.length > 0) return { steps };
+  const waits = pods.map((pod) => availableInMs(pod, set.spec.minReadySeconds ?? 0, context.nowWallMs) ?? 0)
+    .filter((ms) => ms > 0);
+  return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: waits.reduce((a, b) => Math.min(a, b)) };
+}
+
+// ── making and deleting pods ─────────────────────────────────────────────────────────────────────────────
+
+const user = controllerUser('replicaset-controller');
+
+const creationOf = (set: ReplicaSet, context: ReconcileContext): Creation => ({
+  owner: set, template: set.spec.template, user,
+  newPod: () => podFromTemplate(set, set.spec.template, context),
+});
+
+// ── status ───────────────────────────────────────────────────────────────────────────────────────────────
+
+type Status = NonNullable<ReplicaSet['status']>;
+
+function statusOf(set: ReplicaSet, pods: readonly Pod[], surplus: number, context: ReconcileContext): Status {
+  const ready = pods.filter(isReady);
+  const minReady = set.spec.minReadySeconds ?? 0;
+  const available = ready.filter((pod) => availableInMs(pod, minReady, context.nowWallMs) === 0);
+  const template = { matchLabels: set.spec.template.metadata?.labels ?? {} };
+  const labelled = pods.filter((pod) => matchesSelector(template, pod.metadata.labels));
+  const shown: Record<string, number> = {};
+  const counts = {
+    fullyLabeledReplicas: labelled.length,
+    readyReplicas: ready.length,
+    availableReplicas: available.length,
+  };
+  for (const [name, count] of Object.entries(counts)) if (count > 0) shown[name] = count;
+  const conditions = failureConditions(set, surplus, context);
+  return {
+    replicas: pods.length, ...shown, observedGeneration: set.metadata.generation ?? 0,
+    ...(conditions.length === 0 ? {} : { conditions }),
+  };
+}
+
+/** ReplicaFailure while pods can't be made or deleted, with the words of the first refusal. */
+function failureConditions(
+  set: ReplicaSet,
+  surplus: number,
+  { refusal, nowWallMs }: ReconcileContext,
+): readonly Condition[] {
+  const known = set.status?.conditions ?? [];
+  if (refusal === null || surplus === 0) return known.filter(({ type }) => type !== 'ReplicaFailure');
+  if (known.some(({ type, status }) => type === 'ReplicaFailure' && status === 'True')) return known;
+  const reason = surplus < 0 ? 'FailedCreate' : 'FailedDelete';
+  return withCondition(
+    known,
+    { type: 'ReplicaFailure', status: 'True', reason, message: refusal.message },
+    rfc3339(nowWallMs),
+  );
+}

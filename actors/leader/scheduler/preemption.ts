@@ -1,0 +1,112 @@
+// Room for a pod that fits nowhere: which pods of lower priority go for it, and on which node.
+// Source: Kubernetes, "Pod Priority and Preemption", and the scheduler's plugin DefaultPreemption.
+//
+// What always holds: nobody goes unless the pod fits once they are gone; whoever can stay stays, first of all
+// those whose PodDisruptionBudget has none to spare. A pod that is bound by a command still under way stays,
+// and one that is on its way out already costs nothing.
+
+import { budgetsOf } from '../../../cluster/api/budget.ts';
+import { parseTime } from '../../../cluster/objects/time.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { podsOnNode } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { compareRanks, isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { filters } from './filters.ts';
+import type { Filter } from './filters.ts';
+import type { Candidate } from '../../../cluster/objects/requests.ts';
+import { countPod, nodesPromised, trialOf, weightOf } from './view.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+export interface Preemption {
+  readonly node: string;
+  /** None: it only waits for pods that are on their way out. */
+  readonly victims: readonly Pod[];
+}
+
+interface Choice extends Preemption { readonly rank: readonly number[] }
+
+/** Null: nobody could make room for it. */
+export function preempt(candidate: Candidate, view: ClusterView, state: State): Preemption | null {
+  const { pod: { spec, status } } = candidate;
+  if (spec.preemptionPolicy === 'Never') return null;
+  const promised = nodesPromised(view, candidate);
+  const choiceAt = (node: NodeView): Choice | null =>
+    choiceOn(candidate, promised.get(node.name) ?? node, state);
+  const nominated = view.nodes.get(status?.nominatedNodeName ?? '');
+  const pending = nominated === undefined ? null : choiceAt(nominated);
+  if (pending?.victims.length === 0) return pending;
+  let best: Choice | null = null, found = 0;
+  for (const node of view.ordered) {
+    const choice = choiceAt(node);
+    if (choice === null) continue;
+    if (best === null || compareRanks(choice.rank, best.rank) < 0) best = choice;
+    if ((found += 1) === limits.preemptionNodesMax) break;
+  }
+  return best;
+}
+
+const [roomy, lasting] = [true, undefined].map((kind) => filters.filter(({ room }) => room === kind));
+
+const isContent = (some: readonly Filter[] | undefined, candidate: Candidate, node: NodeView): boolean =>
+  some?.every(({ explain }) => explain(candidate, node).length === 0) ?? true;
+
+function choiceOn(candidate: Candidate, node: NodeView, state: State): Choice | null {
+  const { priority } = candidate;
+  if (![...node.priorities.keys()].some((each) => each < priority)) return null;
+  if (!isContent(lasting, candidate, node)) return null;
+  const lower = podsOnNode(state, node.name)
+    .filter((pod) => !isEnded(pod) && weightOf(pod).priority < priority);
+  const trial = trialOf(node);
+  for (const pod of lower) countPod(trial, weightOf(pod), -1);
+  if (!isContent(roomy, candidate, trial)) return null;
+  const staying = lower.filter((pod) => !isTerminating(pod)).map((pod) => ({ pod, rank: importance(pod) }))
+    .sort((a, b) => compareRanks(a.rank, b.rank)).map(({ pod }) => pod);
+  const missed = beyondBudgets(state, staying), victims: Pod[] = [];
+  const [first, then] = [true, false].map((is) => staying.filter((each) => missed.has(each) === is));
+  for (const pod of [...first ?? [], ...then ?? []]) {
+    countPod(trial, weightOf(pod), 1);
+    if (isContent(roomy, candidate, trial)) continue;
+    countPod(trial, weightOf(pod), -1);
+    victims.push(pod);
+  }
+  return { node: node.name, victims, rank: rankOf(victims, missed) };
+}
+
+const startMs = ({ status, metadata }: Pod): number =>
+  parseTime(status?.startTime ?? metadata.creationTimestamp) ?? 0;
+
+/** The most important first: of a higher priority, then those that have run for longer. */
+const importance = (pod: Pod): readonly number[] => [-(pod.spec.priority ?? 0), startMs(pod)];
+
+/** Those that would go though their budgets have none left, were all of them to go in this order. */
+function beyondBudgets(state: State, pods: readonly Pod[]): ReadonlySet<Pod> {
+  const left = new Map<string, number>(), beyond = new Set<Pod>();
+  for (const pod of pods) {
+    for (const { metadata, status } of budgetsOf(state, pod)) {
+      if (status?.disruptedPods?.[pod.metadata.name] !== undefined) continue;
+      const allowed = (left.get(metadata.uid) ?? status?.disruptionsAllowed ?? 0) - 1;
+      left.set(metadata.uid, allowed);
+      if (allowed < 0) beyond.add(pod);
+    }
+  }
+  return beyond;
+}
+
+/** Above every priority: of two sums, the one of fewer pods is the smaller. */
+const priorityStep = 2 ** 31 + 1;
+
+/**
+ * Which node is spared the most: fewer pods beyond their budgets, then the least important of the most
+ * important victims, the smaller sum of priorities, fewer victims, and those that have run for less long.
+ */
+function rankOf(victims: readonly Pod[], missed: ReadonlySet<Pod>): readonly number[] {
+  const priorities = victims.map(({ spec }) => spec.priority ?? 0);
+  const highest = priorities.reduce((a, b) => Math.max(a, b), -Infinity);
+  const oldest = victims.filter(({ spec }) => (spec.priority ?? 0) === highest).map(startMs)
+    .reduce((a, b) => Math.min(a, b), Infinity);
+  return [
+    victims.filter((pod) => missed.has(pod)).length, highest,
+    priorities.reduce((sum, each) => sum + each + priorityStep, 0), victims.length, -oldest,
+  ];
+}

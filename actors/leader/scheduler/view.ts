@@ -1,0 +1,271 @@
+// The scheduler's picture of the nodes: what they offer, what is taken, by whom. Kept up change by change,
+// for a thousand nodes are too many to count anew for every pod.
+//
+// Taken is what every placed pod that is not over asks for: pods that are on their way out, and pods that
+// were assumed: bound by a command that is still under way. What always holds: without assumed pods the
+// view equals one that is made of the state alone; a pod is counted on one node at most.
+
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { cpuMilli, memoryBytes, quantityValue } from '../../../cluster/objects/quantity.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import { splitKey } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { lowerBound } from '../../../cluster/state/order.ts';
+import type { Change } from '../../../cluster/state/types.ts';
+import { canonicalText } from '../../../cluster/canonical.ts';
+import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { isForScheduler } from './bind.ts';
+import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
+import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
+
+export interface NodeView {
+  readonly name: string;
+  node: Node;
+  ready: boolean;
+  /** NoSchedule and NoExecute; the others only lower the score. */
+  taints: readonly Taint[];
+  softTaints: readonly Taint[];
+  allocatable: { readonly cpuMilli: number; readonly memoryBytes: number; readonly pods: number;
+    readonly others: ReadonlyMap<string, number> };
+  readonly used: { cpuMilli: number; memoryBytes: number; pods: number; scoredCpuMilli: number;
+    scoredMemoryBytes: number; readonly others: Map<string, number> };
+  /** By protocol and port: how many pods hold it, by address. */
+  readonly hostPorts: Map<string, Map<string, number>>;
+  /** Pods by the uid of their controller. */
+  readonly owners: Map<string, number>;
+  /** Pods by their priority. */
+  readonly priorities: Map<number, number>;
+}
+
+/** What a pod counts for on its node. */
+export interface Weight {
+  readonly request: PodRequest; readonly owner: string | null; readonly priority: number;
+}
+
+interface Placed extends Weight { readonly uid: string; readonly node: string; assumed: boolean }
+
+interface Nominated extends Weight { readonly node: string }
+
+export interface ClusterView {
+  readonly nodes: Map<string, NodeView>;
+  /** Sorted by name; the order in which nodes are looked at. */
+  ordered: NodeView[];
+  readonly pods: Map<ObjectKey, Placed>;
+  /** Also of nodes that are not there (yet). */
+  readonly podsByNode: Map<string, Set<ObjectKey>>;
+  /** Pods that wait until there is room for them on a node, where it is being made. */
+  readonly nominated: Map<ObjectKey, Nominated>;
+}
+
+export const createView = (): ClusterView =>
+  ({ nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map() });
+
+/** Takes in one applied change. */
+export function updateView(view: ClusterView, { type, key, object }: Change): void {
+  const { resource } = splitKey(key);
+  if (resource === resources.nodes) {
+    if (type === 'DELETED') dropNode(view, object.metadata.name);
+    else seeNode(view, object as Node);
+  } else if (resource === resources.pods) {
+    if (type !== 'DELETED') return seePod(view, key, object as Pod);
+    removePod(view, key);
+    view.nominated.delete(key);
+  }
+}
+
+/** Counts a pod on a node before the state shows it there. */
+export function assumePod(view: ClusterView, key: ObjectKey, pod: Pod, node: string): void {
+  addPod(view, key, placedOf(pod, node, true));
+}
+
+/** Takes an assumed pod back; one that the state shows stays. */
+export function forgetPod(view: ClusterView, key: ObjectKey): void {
+  if (view.pods.get(key)?.assumed === true) removePod(view, key);
+}
+
+/** Everything that the view counts, as one text, for comparing views. */
+export function viewText(view: ClusterView): string {
+  const maps = <K extends string | number>(map: ReadonlyMap<K, unknown>): unknown =>
+    [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+  const nodes = view.ordered.map((one) => ({
+    name: one.name, ready: one.ready, taints: one.taints, soft: one.softTaints, allocatable: {
+      ...one.allocatable, others: maps(one.allocatable.others),
+    },
+    used: { ...one.used, others: maps(one.used.others) }, owners: maps(one.owners),
+    priorities: maps(one.priorities),
+    hostPorts: [...one.hostPorts].map(([port, ips]) => [port, maps(ips)]).sort(),
+  }));
+  return canonicalText({ nodes, nominated: maps(view.nominated) });
+}
+
+// ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────
+
+function seeNode(view: ClusterView, node: Node): void {
+  const { name } = node.metadata;
+  const known = view.nodes.get(name);
+  if (known !== undefined) {
+    Object.assign(known, factsOf(node));
+    return;
+  }
+  const fresh: NodeView = {
+    name,
+    ...factsOf(node),
+    hostPorts: new Map(),
+    owners: new Map(),
+    priorities: new Map(),
+    used: {
+      cpuMilli: 0,
+      memoryBytes: 0,
+      pods: 0,
+      scoredCpuMilli: 0,
+      scoredMemoryBytes: 0,
+      others: new Map(),
+    },
+  };
+  view.nodes.set(name, fresh);
+  const at = lowerBound(view.ordered, (one) => one.name < name ? -1 : 1);
+  view.ordered = view.ordered.toSpliced(at, 0, fresh);
+  for (const key of view.podsByNode.get(name) ?? []) {
+    const placed = view.pods.get(key);
+    if (placed !== undefined) countPod(fresh, placed, 1);
+  }
+}
+
+function factsOf(node: Node): Pick<NodeView, 'node' | 'ready' | 'taints' | 'softTaints' | 'allocatable'> {
+  const taints = node.spec?.taints ?? [];
+  const list = node.status?.allocatable ?? node.status?.capacity;
+  return {
+    node,
+    ready: conditionOf(node.status?.conditions, 'Ready')?.status === 'True',
+    taints: taints.filter(({ effect }) => effect !== 'PreferNoSchedule'),
+    softTaints: taints.filter(({ effect }) => effect === 'PreferNoSchedule'),
+    allocatable: {
+      cpuMilli: cpuMilli(list),
+      memoryBytes: memoryBytes(list),
+      pods: quantityValue(String(list?.['pods'] ?? limits.podsPerNodeMax)) ?? 0,
+      others: new Map(othersOf(list)),
+    },
+  };
+}
+
+function dropNode(view: ClusterView, name: string): void {
+  view.nodes.delete(name);
+  view.ordered = view.ordered.filter((one) => one.name !== name);
+}
+
+/** A copy to try things on: what is counted there changes nothing else. */
+export function trialOf(node: NodeView): NodeView {
+  return {
+    ...node, used: { ...node.used, others: new Map(node.used.others) }, owners: new Map(node.owners),
+    priorities: new Map(node.priorities),
+    hostPorts: new Map([...node.hostPorts].map(([port, ips]) => [port, new Map(ips)])),
+  };
+}
+
+/**
+ * Nodes where room is being made for pods that this one has to stand back behind, by name, with those
+ * counted as if they were there.
+ */
+export function nodesPromised(
+  view: ClusterView, { pod, priority }: Candidate,
+): ReadonlyMap<string, NodeView> {
+  const promised = new Map<string, NodeView>();
+  if (view.nominated.size === 0) return promised;
+  const own = keyOf(resources.pods, pod);
+  for (const [key, nominated] of view.nominated) {
+    // One that was assumed is counted already, wherever that is.
+    if (key === own || nominated.priority < priority || view.pods.has(key)) continue;
+    const node = promised.get(nominated.node) ?? view.nodes.get(nominated.node);
+    if (node === undefined) continue;
+    const trial = promised.has(nominated.node) ? node : trialOf(node);
+    countPod(trial, nominated, 1);
+    promised.set(nominated.node, trial);
+  }
+  return promised;
+}
+
+// ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+export const weightOf = (pod: Pod): Weight =>
+  ({ request: requestOf(pod), owner: controllerOf(pod)?.uid ?? null, priority: pod.spec.priority ?? 0 });
+
+const placedOf = (pod: Pod, node: string, assumed: boolean): Placed =>
+  ({ uid: pod.metadata.uid, node, ...weightOf(pod), assumed });
+
+function nominate(view: ClusterView, key: ObjectKey, pod: Pod): void {
+  const { nominatedNodeName: node = '' } = pod.status ?? {};
+  if (node !== '' && isForScheduler(pod)) view.nominated.set(key, { node, ...weightOf(pod) });
+  else view.nominated.delete(key);
+}
+
+function seePod(view: ClusterView, key: ObjectKey, pod: Pod): void {
+  const known = view.pods.get(key);
+  const node = pod.spec.nodeName ?? '';
+  nominate(view, key, pod);
+  if (node === '') {
+    // A binding of it may be under way; but not of a namesake that came later, nor of one that is to go.
+    const open = known?.assumed === true && known.uid === pod.metadata.uid;
+    if (!open || pod.metadata.deletionTimestamp !== undefined) removePod(view, key);
+    return;
+  }
+  if (isEnded(pod)) {
+    if (known !== undefined) removePod(view, key);
+    return;
+  }
+  if (known?.uid === pod.metadata.uid && known.node === node && !known.assumed) return;
+  addPod(view, key, placedOf(pod, node, false));
+}
+
+function addPod(view: ClusterView, key: ObjectKey, placed: Placed): void {
+  removePod(view, key);
+  view.pods.set(key, placed);
+  const there = view.podsByNode.get(placed.node) ?? new Set();
+  view.podsByNode.set(placed.node, there.add(key));
+  const node = view.nodes.get(placed.node);
+  if (node !== undefined) countPod(node, placed, 1);
+}
+
+function removePod(view: ClusterView, key: ObjectKey): void {
+  const placed = view.pods.get(key);
+  if (placed === undefined) return;
+  view.pods.delete(key);
+  const there = view.podsByNode.get(placed.node);
+  there?.delete(key);
+  if (there?.size === 0) view.podsByNode.delete(placed.node);
+  const node = view.nodes.get(placed.node);
+  if (node !== undefined) countPod(node, placed, -1);
+}
+
+export function countPod(node: NodeView, { request, owner, priority }: Weight, sign: 1 | -1): void {
+  const { used } = node;
+  used.pods += sign;
+  used.cpuMilli += sign * request.cpuMilli;
+  used.memoryBytes += sign * request.memoryBytes;
+  used.scoredCpuMilli += sign * request.scoredCpuMilli;
+  used.scoredMemoryBytes += sign * request.scoredMemoryBytes;
+  for (const [name, milli] of request.others) tally(used.others, name, sign * milli);
+  if (owner !== null) tally(node.owners, owner, sign);
+  tally(node.priorities, priority, sign);
+  for (const { protocolPort, ip } of request.hostPorts) {
+    const ips = node.hostPorts.get(protocolPort) ?? new Map<string, number>();
+    node.hostPorts.set(protocolPort, ips);
+    tally(ips, ip, sign);
+    if (ips.size === 0) node.hostPorts.delete(protocolPort);
+  }
+}
+
+function tally<K>(map: Map<K, number>, name: K, by: number): void {
+  const n = (map.get(name) ?? 0) + by;
+  if (n === 0) map.delete(name);
+  else map.set(name, n);
+}
+
+/** Whether a pod that is placed there holds this port on an address that overlaps. */
+export function isPortTaken(node: NodeView, { protocolPort, ip }: HostPort): boolean {
+  const ips = node.hostPorts.get(protocolPort);
+  if (ips === undefined) return false;
+  return ip === anyAddress || ips.has(anyAddress) || ips.has(ip);
+}

@@ -1,0 +1,144 @@
+// The page /metrics of one peer: figures under the names that dashboards know from Kubernetes' programs, of
+// which a peer is all in one, and Shoal's own of the log and its members.
+//
+// Counts are kept where things happen; what can be looked up is looked up when somebody asks. Those of the
+// scheduler and the controllers are the leader's, and begin anew with each leader, as a counter may.
+// What always holds: a figure that nobody has is left out, never zero.
+// Source: Kubernetes Metrics Reference (names, labels and meanings).
+
+import { versionInfo } from '../../cluster/api/version.ts';
+import { metricsText, single } from '../../cluster/metrics.ts';
+import type { Family, Sample } from '../../cluster/metrics.ts';
+import { objectCounts } from '../../cluster/state/query.ts';
+import type { LeaderFigures } from '../leader/leader.ts';
+import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
+import type { Core } from '../core/core.ts';
+import type { PeerStatus } from './status.ts';
+
+export interface MetricsSources {
+  readonly status: () => PeerStatus;
+  readonly requests: () => readonly Family[];
+  readonly runtime: () => readonly Family[];
+  /** `leader`: null where another peer leads. */
+  readonly workers: () => { readonly kubelet: KubeletFigures; readonly leader: LeaderFigures | null };
+}
+
+/** Of the process that the peer is, where it is one. Times in seconds, the start since the epoch. */
+export interface ProcessFigures {
+  readonly cpuSeconds: number;
+  readonly startedAtSeconds: number;
+  readonly residentBytes: number;
+  readonly virtualBytes: number | null;
+  readonly openFiles: number | null;
+  readonly openFilesMax: number | null;
+}
+
+export function metricsPage(core: Core, { status, requests, runtime, workers }: MetricsSources): string {
+  const { kubelet, leader } = workers();
+  return metricsText([
+    buildInfo, ...requests(), ...ofState(core), ...ofLeader(leader), ...ofKubelet(core, kubelet),
+    ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
+  ]);
+}
+
+const buildInfo: Family = {
+  name: 'kubernetes_build_info', type: 'gauge', help: 'The version that is served, as a label of 1.',
+  samples: [{
+    labels: {
+      git_version: versionInfo.gitVersion, major: versionInfo.major, minor: versionInfo.minor,
+      platform: versionInfo.platform,
+    },
+    value: 1,
+  }],
+};
+
+function ofState(core: Core): readonly Family[] {
+  const counts = objectCounts(core.state).flatMap(([name, value]) => {
+    const [group = '', resource = ''] = name.split('/');
+    // What Shoal keeps for itself is no kind.
+    return group.startsWith('_') ? [] : [{ group: group === 'core' ? '' : group, resource, value }];
+  });
+  const named = ({ group, resource }: (typeof counts)[number]): string =>
+    group === '' ? resource : `${resource}.${group}`;
+  return [
+    { name: 'apiserver_resource_objects', type: 'gauge', help: 'Objects in the state, by kind.',
+      samples: counts.map(({ group, resource, value }) => ({ labels: { group, resource }, value })) },
+    { name: 'apiserver_storage_objects', type: 'gauge', help: 'The same, as it was named before v1.34.',
+      samples: counts.map((each) => ({ labels: { resource: named(each) }, value: each.value })) },
+  ];
+}
+
+const samplesOf = (label: string, values: Readonly<Record<string, number>>): readonly Sample[] =>
+  Object.entries(values).map(([name, value]) => ({ labels: { [label]: name }, value }));
+
+function ofLeader(figures: LeaderFigures | null): readonly Family[] {
+  if (figures === null) return [];
+  const { pending, attempts } = figures.scheduler;
+  const queues = (value: (queue: LeaderFigures['queues'][number]) => number): readonly Sample[] =>
+    figures.queues.map((queue) => ({ labels: { name: queue.name }, value: value(queue) }));
+  return [
+    { name: 'scheduler_pending_pods', type: 'gauge', help: 'Pods without a node, by what they wait for.',
+      samples: samplesOf('queue', pending) },
+    { name: 'scheduler_schedule_attempts_total', type: 'counter', help: 'Tries to place a pod, by outcome.',
+      samples: Object.entries(attempts).map(([result, value]) =>
+        ({ labels: { profile: 'default-scheduler', result }, value })) },
+    { name: 'workqueue_depth', type: 'gauge', help: 'Keys that wait for a controller.',
+      samples: queues(({ depth }) => depth) },
+    { name: 'workqueue_adds_total', type: 'counter', help: 'How often a key came into the queue.',
+      samples: queues(({ adds }) => adds) },
+    { name: 'workqueue_retries_total', type: 'counter', help: 'Of these, after what was written was refused.',
+      samples: queues(({ retries }) => retries) },
+  ];
+}
+
+function ofKubelet(core: Core, { pods, containers }: KubeletFigures): readonly Family[] {
+  return [
+    { name: 'kubelet_node_name', type: 'gauge', help: 'The name of the node, as a label of 1.',
+      samples: [{ labels: { node: core.config.name }, value: 1 }] },
+    single('kubelet_running_pods', 'gauge', 'Pods whose sandbox runs here.', pods),
+    { name: 'kubelet_running_containers', type: 'gauge', help: 'Containers here, by their state.',
+      samples: samplesOf('container_state', containers) },
+  ];
+}
+
+function ofLog(core: Core, status: PeerStatus): readonly Family[] {
+  const { term, leader, commit, applied, lastIndex, members, quorum, survives, network } = status;
+  const kinds = new Map<string, Sample & { value: number }>();
+  for (const { voter, liveness } of members) {
+    const role = voter ? 'voter' : 'learner', key = `${role} ${liveness}`;
+    const one = kinds.get(key) ?? { labels: { role, liveness }, value: 0 };
+    kinds.set(key, { ...one, value: one.value + 1 });
+  }
+  return [
+    single('shoal_log_term', 'gauge', 'The term of the log.', term),
+    single('shoal_log_last_index', 'gauge', 'The newest entry that this peer holds.', lastIndex),
+    single('shoal_log_commit_index', 'gauge', 'The newest entry that it knows to be committed.', commit),
+    single('shoal_log_applied_index', 'gauge', 'The newest entry that its state holds.', applied),
+    single('shoal_has_leader', 'gauge', '1 where it knows of a leader.', Number(leader !== null)),
+    single('shoal_is_leader', 'gauge', '1 where it leads.', Number(leader === core.self)),
+    single('shoal_has_quorum', 'gauge', '1 where it can write.', Number(quorum)),
+    single('shoal_failures_survived', 'gauge', 'Members that may fail before writes stop.', survives),
+    { name: 'shoal_members', type: 'gauge', help: 'Members, by what they do and how they are.',
+      samples: [...kinds.values()] },
+    ...network === null ? [] : [
+      single('shoal_network_received_bytes_total', 'counter', 'From other peers.', network.bytesIn),
+      single('shoal_network_sent_bytes_total', 'counter', 'To other peers.', network.bytesOut),
+      single('shoal_network_dropped_frames_total', 'counter', 'That could not be sent.', network.dropped),
+    ],
+  ];
+}
+
+function ofProcess(figures: ProcessFigures | null): readonly Family[] {
+  if (figures === null) return [];
+  const { cpuSeconds, startedAtSeconds, residentBytes, virtualBytes, openFiles, openFilesMax } = figures;
+  const known = (name: string, help: string, value: number | null): readonly Family[] =>
+    value === null ? [] : [single(name, 'gauge', help, value)];
+  return [
+    single('process_cpu_seconds_total', 'counter', 'CPU time, of the user and the system.', cpuSeconds),
+    single('process_start_time_seconds', 'gauge', 'When it began, since the epoch.', startedAtSeconds),
+    single('process_resident_memory_bytes', 'gauge', 'Memory that it holds.', residentBytes),
+    ...known('process_virtual_memory_bytes', 'Memory that it could reach.', virtualBytes),
+    ...known('process_open_fds', 'Files and sockets that it holds open.', openFiles),
+    ...known('process_max_fds', 'Files and sockets that it may hold open.', openFilesMax),
+  ];
+}
