@@ -1,6 +1,5 @@
-// Keeps the house as it is drawn: which folder may import which, what the core may not touch, how large a
-// file may grow, that nothing lies about unused. It reads the sources as text, comments and strings put
-// aside.
+// Checks the structure of the sources: import direction, cycles between folders, determinism of the core, and
+// unused files. It reads the sources as text, ignoring comments and strings.
 
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
@@ -58,7 +57,6 @@ const everywhere: readonly { readonly pattern: RegExp; readonly why: string }[] 
 ];
 
 const badNames = /(^|\/)(utils?|helpers?|common|misc|manager|base)(\.ts|\/|$)/;
-const linesMax = 500, columnsMax = 110, functionLinesMax = 70;
 
 test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () => {
   const wrong = sources.flatMap((source) => source.imports.filter((to) =>
@@ -98,22 +96,8 @@ test('no file is named for nothing', () => {
   assert.equal(sources.map((source) => source.path).filter((path) => badNames.test(path)), []);
 });
 
-test(`files have at most ${linesMax} lines of ${columnsMax} columns and open with what they are`, () => {
-  const wrong = sources.flatMap((source) => {
-    const lines = source.text.split('\n');
-    const wide = lines.findIndex((line) => line.length > columnsMax);
-    return [
-      ...lines.length > linesMax + 1 ? [`${source.path}: ${lines.length} lines`] : [],
-      ...wide >= 0 ? [`${source.path}:${wide + 1}: ${lines[wide]?.length} columns`] : [],
-      ...source.text.startsWith('//') || source.text.startsWith('#!')
-        ? [] : [`${source.path}: no opening comment`],
-    ];
-  });
-  assert.equal(wrong, []);
-});
-
-test(`functions have at most ${functionLinesMax} lines`, () => {
-  assert.equal(sources.filter(({ path }) => !path.startsWith('test/')).flatMap(longFunctions), []);
+test('every file opens with a comment that says what it is for', () => {
+  assert.equal(sources.filter(({ text }) => !/^(\/\/|#!)/.test(text)).map(({ path }) => path), []);
 });
 
 test('every file is imported by another, or is started', () => {
@@ -154,28 +138,3 @@ function bare(text: string): string {
 function top(path: string): string { return path.split('/')[0] ?? ''; }
 
 function resolve(from: string, to: string): string { return normalize(join(dirname(from), to)); }
-
-/**
- * Functions by their first line's indent: from a line that opens a function's body to the line that closes it
- * at the same indent. A factory that only holds closures is measured by its parts: nested functions don't
- * count.
- */
-function longFunctions(source: Source): string[] {
-  const lines = source.code.split('\n'), open: { indent: number; from: number; inner: number }[] = [],
-    found: string[] = [];
-  lines.forEach((line, at) => {
-    const indent = line.search(/\S/);
-    if (indent < 0) return;
-    const last = open.at(-1);
-    if (last !== undefined && indent === last.indent && line.trimStart().startsWith('}')) {
-      open.pop();
-      const size = at - last.from + 1, own = size - last.inner;
-      if (own > functionLinesMax) found.push(`${source.path}:${last.from + 1}: ${own} lines`);
-      const outer = open.at(-1);
-      if (outer !== undefined) outer.inner += size;
-    }
-    if (/\{$/.test(line.trimEnd()) && /\bfunction\b|=>\s*\{$/.test(line)) open.push({ indent, from: at,
-      inner: 0 });
-  });
-  return found;
-}

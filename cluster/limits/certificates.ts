@@ -1,0 +1,13 @@
+// Limits of certificates.
+
+export const certificateLimits = {
+  /** How long a certificate of the cluster's signers holds, unless a shorter time is asked for: a year. */
+  certificateSecondsMax: 365 * 24 * 3_600,
+  /** Twice what it is backdated by. */
+  certificateSecondsMin: 600,
+  /** Requests that were decided are kept for an hour, others for a day, as in Kubernetes; looked at … */
+  signingRequestDecidedMs: 3_600_000,
+  signingRequestPendingMs: 24 * 3_600_000,
+  /** … this often. */
+  signingRequestsLookMs: 600_000,
+} as const;

@@ -1,0 +1,16 @@
+// Limits of the log on disk.
+
+export const diskLimits = {
+  /** One segment of the log; it is written full of zeros before it is used. */
+  segmentBytes: 16 * 1024 * 1024,
+  /** Records joined into one synced frame. */
+  diskFrameBytesMax: 4 * 1024 * 1024,
+  /** One record; the largest is an entry. */
+  diskRecordBytesMax: 8 * 1024 * 1024,
+  /** Bytes that wait for the disk; a disk that is this far behind has failed. */
+  diskBacklogBytesMax: 256 * 1024 * 1024,
+  /** Emptied segments kept to be written again, which spares filling new ones with zeros. */
+  segmentsSpareMax: 2,
+  factsMax: 64,
+  factBytesMax: 4_096,
+} as const;

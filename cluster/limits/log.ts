@@ -1,0 +1,57 @@
+// Limits of the Raft log.
+
+export const logLimits = {
+  /**
+   * A follower that hears nothing for a random time in this range asks for an election. Three heartbeats at
+   * least.
+   */
+  electionTimeoutMsMin: 600,
+  electionTimeoutMsMax: 1200,
+  heartbeatMs: 200,
+  /** A leader whose disk owes it a write for so long lets one lead whose disk has it. */
+  slowDiskMs: 2_000,
+  /** A leader that is told to stop waits so long for another to lead: for an election, and for its news. */
+  handOverMs: 1_500,
+  /** A recovery begins a new stretch of so many terms: others may have gone on for as long as they like. */
+  recoveryTermStep: 2 ** 20,
+  /** News of a commit waits this long for an append to travel with, unless the follower waits for it. */
+  commitNoticeMs: 20,
+  /** Bytes of entries in one append message: larger ones hold up heartbeats on slow links. */
+  appendBytesMax: 512 * 1024,
+  /** Appends in flight to one follower before an answer. */
+  appendsInFlightMax: 16,
+  /** Entries not yet committed on the leader; beyond it proposals are refused with `full`. */
+  uncommittedEntriesMax: 16_384,
+  /** … or this many bytes of them: a leader without a quorum must not fill its memory. */
+  uncommittedBytesMax: 64 * 1024 * 1024,
+  /** Answers waiting for a slow disk; beyond it the newest are dropped, as a network may. */
+  heldMessagesMax: 4_096,
+  /** Reads waiting for a confirming round on the leader; beyond it they are refused with `full`. */
+  logReadsMax: 4_096,
+  /** One entry's data. Kubernetes' own limit for an object is 1.5 MiB (etcd request size). */
+  entryBytesMax: 3 * 512 * 1024,
+  /** How far a peer has applied goes to its disk this long after a commit: a peer that starts again
+   *  without a quorum shows the state as of then, not as of its last snapshot. */
+  commitNoteMs: 1_000,
+  /** Entries kept in memory and on disk before a snapshot is taken … */
+  logEntriesBeforeSnapshot: 50_000,
+  /** … or bytes of them. */
+  logBytesBeforeSnapshot: 64 * 1024 * 1024,
+  /** Entries kept behind a snapshot, so that a follower a little behind needs none. */
+  logEntriesKept: 2_000,
+  /** … unless they are larger than this together. */
+  logBytesKept: 16 * 1024 * 1024,
+  snapshotChunkBytes: 256 * 1024,
+  /** Chunks on their way to one follower before an answer. */
+  snapshotChunksInFlightMax: 4,
+  /** A transfer that made no progress for this long starts again from what was acknowledged. */
+  snapshotRetryMs: 1_000,
+  /** A snapshot larger than this is refused: the state no longer fits this design. */
+  snapshotBytesMax: 1024 * 1024 * 1024,
+  /** A state that is larger than this, as a snapshot, takes no new objects. */
+  stateBytesMax: 896 * 1024 * 1024,
+  votersMax: 5,
+  /** A learner is promoted only while it lags the best member by at most this many entries: else it would
+   *  hold up commits until it has caught up. */
+  promotionLagMax: 1_000,
+} as const;

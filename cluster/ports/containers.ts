@@ -1,0 +1,157 @@
+// The port for the container runtime.
+
+import type { FlowChannel, FlowEnd, FlowInput, FlowTarget } from '../flow.ts';
+import type { RuntimeUsage } from '../usage.ts';
+
+/**
+ * A container runtime, in the words of the Kubernetes CRI. Every call carries an `op` that its one completion
+ * carries too (`done` or `failed`). Calls are idempotent: creating what exists adopts it, stopping what is
+ * stopped and removing what is gone succeed. Everything made carries the labels of its pod, so that `list`
+ * after a restart of the peer finds it again.
+ */
+export interface ContainersPort {
+  readonly name: 'docker' | 'process' | 'simulated';
+  call(op: string, call: RuntimeCall): void;
+  /** Start a log stream; `log-chunk`s and one `log-end` come back. Resumes when `logCredit` grants bytes. */
+  openLog(stream: string, container: string, options: LogOptions, credit: number): void;
+  logCredit(stream: string, bytes: number): void;
+  closeLog(stream: string): void;
+  /**
+   * Start a flow into a container; `flow-output`s and one `flow-end` come back, no more bytes of output than
+   * `credit` and what `flowCredit` grants. Of input, what the target has taken is told by `flow-taken`; no
+   * more than a window (`limits.flowWindowBytes`, and perhaps the bonus) is given that has not been taken.
+   */
+  openFlow(flow: string, target: FlowTarget, credit: number): void;
+  flowInput(flow: string, input: FlowInput): void;
+  flowCredit(flow: string, bytes: number): void;
+  /** Ends what `exec` started, leaves what was attached to alone; nothing more comes of this flow. */
+  closeFlow(flow: string): void;
+}
+
+export type RuntimeCall =
+  | { readonly call: 'pull'; readonly image: string }
+  /** Is the image here? Completion's `value` is its id, or '' if not. */
+  | { readonly call: 'image'; readonly image: string }
+  | { readonly call: 'create-sandbox'; readonly sandbox: SandboxSpec }
+  | { readonly call: 'create-container'; readonly container: ContainerSpec }
+  | { readonly call: 'start-container'; readonly id: string }
+  /** SIGTERM, then SIGKILL after the grace period. Completes when it has stopped. */
+  | { readonly call: 'stop-container'; readonly id: string; readonly graceMs: number }
+  | { readonly call: 'remove-container'; readonly id: string }
+  /** Of a pod that is over: gives back its address and ports. What its containers said stays. */
+  | { readonly call: 'stop-sandbox'; readonly id: string }
+  /** Stops and removes the sandbox and all containers in it. */
+  | { readonly call: 'remove-sandbox'; readonly id: string }
+  /** Completion's `list` holds everything that this peer's labels are on. */
+  | { readonly call: 'list' }
+  /** Completion's `usage` is what the machine and this peer's running containers have used by now. */
+  | { readonly call: 'usage' };
+
+export interface PodIdentity { readonly namespace: string; readonly name: string; readonly uid: string }
+
+export interface SandboxSpec {
+  readonly pod: PodIdentity;
+  /** Grows when a pod needs a new sandbox; part of the sandbox's name. */
+  readonly attempt: number;
+  readonly hostname: string;
+  readonly hostNetwork: boolean;
+  readonly ports: readonly { readonly containerPort: number; readonly hostPort: number;
+    readonly protocol: 'TCP' | 'UDP';
+    readonly hostIP: string }[];
+}
+
+export interface ContainerSpec {
+  readonly pod: PodIdentity;
+  readonly sandbox: string;
+  readonly name: string;
+  readonly attempt: number;
+  readonly image: string;
+  /** Empty: the image's own. */
+  readonly command: readonly string[];
+  readonly args: readonly string[];
+  readonly workingDir: string;
+  readonly env: readonly { readonly name: string; readonly value: string }[];
+  /** 0: no limit. `cpuRequestMilli` sets the relative weight. */
+  readonly cpuRequestMilli: number;
+  readonly cpuLimitMilli: number;
+  readonly memoryLimitBytes: number;
+  readonly stdin: boolean;
+  readonly tty: boolean;
+  /** Its input ends with that of the first who attached to it. */
+  readonly stdinOnce?: boolean;
+  readonly security?: ContainerSecurity;
+  /** The container or the sandbox whose process namespace it shares; absent: it has one of its own. */
+  readonly processesOf?: string;
+  /** Where the program leaves its last words, read when it has ended; absent: none are looked for. */
+  readonly terminationMessagePath?: string;
+  /** `FallbackToLogsOnError`: where it left none and failed, the end of its log is taken. */
+  readonly terminationMessagePolicy?: 'File' | 'FallbackToLogsOnError';
+}
+
+/** What is left out is as the image and the runtime have it. */
+export interface ContainerSecurity {
+  /** As whom it runs, by number, and the groups that it is in besides its own. */
+  readonly user?: number; readonly group?: number; readonly groups?: readonly number[];
+  /** It is refused where it would run as root. */
+  readonly nonRoot?: true;
+  /** Linux capabilities beyond those that every container has, and those that it has not; without `CAP_`. */
+  readonly capabilities?: { readonly add: readonly string[]; readonly drop: readonly string[] };
+  /** No program in it gets more rights than the one that starts it. */
+  readonly noNewPrivileges?: true;
+  readonly readOnlyRoot?: true;
+  readonly privileged?: true;
+  /** No system call is kept from it. */
+  readonly unconfined?: true;
+}
+
+export interface SandboxFact {
+  readonly id: string; readonly pod: PodIdentity; readonly attempt: number; readonly ip: string;
+  readonly running: boolean; readonly createdAtMs: number;
+}
+
+export interface ContainerFact {
+  readonly id: string; readonly sandbox: string; readonly pod: PodIdentity; readonly name: string;
+  readonly attempt: number; readonly image: string; readonly imageId: string;
+  readonly state: 'created' | 'running' | 'exited';
+  readonly exitCode: number; readonly oomKilled: boolean;
+  /** Wall-clock milliseconds; 0 while it has not happened. */
+  readonly startedAtMs: number; readonly finishedAtMs: number;
+  /** What the container wrote to its termination message file, or the runtime's start error. */
+  readonly message: string;
+}
+
+export interface LogOptions {
+  readonly follow: boolean; readonly timestamps: boolean; readonly tailLines: number | null;
+  readonly sinceMs: number | null;
+}
+
+/** Why a call failed, in the runtime's own words. `reason` is what goes into `state.waiting.reason`. */
+export interface RuntimeFailure {
+  readonly reason: 'ErrImagePull' | 'InvalidImageName' | 'ErrImageNeverPull' | 'CreateContainerError'
+    | 'CreateContainerConfigError'
+    | 'RunContainerError' | 'CreatePodSandboxError' | 'NotFound' | 'RuntimeUnavailable';
+  readonly message: string;
+  readonly retry: boolean;
+}
+
+export type ContainersEvent =
+  | { readonly type: 'runtime-done'; readonly op: string; readonly value: string;
+      /** For what makes, starts or stops a sandbox, and start-container: the fact as it stands now. */
+      readonly sandbox?: SandboxFact; readonly container?: ContainerFact;
+      readonly list?: { readonly sandboxes: readonly SandboxFact[];
+        readonly containers: readonly ContainerFact[] };
+      readonly usage?: RuntimeUsage }
+  | { readonly type: 'runtime-failed'; readonly op: string; readonly failure: RuntimeFailure }
+  /** A container started, exited or went away; may be repeated; may be missed (then `list` tells). */
+  | { readonly type: 'container-changed'; readonly container: ContainerFact }
+  | { readonly type: 'container-gone'; readonly id: string }
+  | { readonly type: 'sandbox-changed'; readonly sandbox: SandboxFact }
+  | { readonly type: 'sandbox-gone'; readonly id: string }
+  /** The runtime stopped or started answering. After `up`, facts may have been missed: list again. */
+  | { readonly type: 'runtime-health'; readonly up: boolean; readonly message: string }
+  | { readonly type: 'log-chunk'; readonly stream: string; readonly data: Uint8Array }
+  | { readonly type: 'log-end'; readonly stream: string; readonly error: string | null }
+  | { readonly type: 'flow-output'; readonly flow: string; readonly channel: FlowChannel;
+      readonly data: Uint8Array }
+  | { readonly type: 'flow-taken'; readonly flow: string; readonly bytes: number }
+  | { readonly type: 'flow-end'; readonly flow: string; readonly end: FlowEnd };

@@ -1,0 +1,46 @@
+// The port for messages between peers.
+
+import type { PeerId } from '../ids.ts';
+
+export interface NetworkMember { readonly id: PeerId; readonly addresses: readonly string[] }
+
+/**
+ * Messages between peers over an encrypted, mutually authenticated channel: `from` is proved, not claimed.
+ * At most once; order holds only while one connection lasts; a full queue drops the newest. Dials on demand.
+ * Only members (and, for frames of the join protocol, strangers) are spoken to; others' connections are
+ * closed before a byte is sent.
+ */
+export interface NetworkPort {
+  readonly self: PeerId;
+  /** The addresses this peer can be dialled at. */
+  addresses(): readonly string[];
+  /** Whom this peer may speak to, and where they were last seen. Replaces the former list. */
+  setMembers(members: readonly NetworkMember[]): void;
+  send(to: PeerId, frame: Uint8Array): void;
+  /** The commit feed: gossipsub to every member, at most once each, unordered, not to oneself. */
+  publish(frame: Uint8Array): void;
+  /** Dial a stranger to join through it; its id is learned from the channel and comes as `connected`. */
+  dial(address: string): void;
+  /** Send on the join protocol, to a peer that is perhaps no member. */
+  sendJoin(to: PeerId, frame: Uint8Array): void;
+  /** What was carried since the peer started, for people; absent where nobody counts. */
+  stats?(): NetworkStats;
+}
+
+/** Bytes of frames and of feed messages, with their headers, before encryption. */
+export interface NetworkStats {
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** Frames that were not sent: no member, no connection, a full queue. */
+  readonly dropped: number;
+  readonly connections: number;
+}
+
+export type NetworkEvent =
+  | { readonly type: 'message'; readonly from: PeerId; readonly frame: Uint8Array }
+  | { readonly type: 'feed'; readonly frame: Uint8Array }
+  | { readonly type: 'join-message'; readonly from: PeerId; readonly frame: Uint8Array }
+  | { readonly type: 'dialled'; readonly address: string; readonly peer: PeerId | null;
+    readonly error: string | null }
+  /** A hint only: gossip decides who is alive. */
+  | { readonly type: 'disconnected'; readonly peer: PeerId };
