@@ -15,11 +15,13 @@ import {
   containerName, failureOf, label, messageOf, podLabels, sandboxFact, statusOf,
 } from './docker/facts.ts';
 import { createDockerFlows } from './docker/flows.ts';
+import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { openDockerLog } from './docker/logs.ts';
 import type { DockerLog } from './docker/logs.ts';
 import { ConfigProblem, confinement } from './docker/confinement.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
+import { startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 
@@ -162,26 +164,10 @@ async function load(docker: Dockerode, image: BuiltinImage): Promise<string> {
 
 // ── sandboxes and containers ─────────────────────────────────────────────────────────────────────────────
 
-async function createSandbox({ docker, owner, hostIP }: Machine, spec: SandboxSpec): Promise<Done> {
-  await load(docker, sandboxImage);
-  const ports = spec.hostNetwork ? [] : spec.ports.filter((port) => port.hostPort > 0);
-  const binding = ({ containerPort, protocol }: SandboxSpec['ports'][number]): string =>
-    `${containerPort}/${protocol.toLowerCase()}`;
-  const container = await createOrAdopt(docker, {
-    name: containerName('POD', spec.pod, spec.attempt),
-    Image: sandboxImage.name,
-    ...spec.hostNetwork ? {} : { Hostname: spec.hostname },
-    Labels: podLabels(owner, 'sandbox', spec.pod, spec.attempt),
-    ExposedPorts: Object.fromEntries(ports.map((port) => [binding(port), {}])),
-    HostConfig: {
-      NetworkMode: spec.hostNetwork ? 'host' : 'bridge', IpcMode: 'shareable',
-      PortBindings: Object.fromEntries(ports.map((port) =>
-        [binding(port), [{ HostIp: port.hostIP, HostPort: String(port.hostPort) }]])),
-    },
-  });
-  await startIfStopped(container);
-  const info = await container.inspect();
-  return { value: info.Id, sandbox: sandboxFact(info, hostIP) };
+async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done> {
+  await load(machine.docker, sandboxImage);
+  const sandbox = await startSandbox(machine, spec);
+  return { value: sandbox.id, sandbox };
 }
 
 async function createContainer({ docker, owner, messages }: Machine, spec: ContainerSpec): Promise<Done> {
@@ -221,23 +207,6 @@ function limitsOf({ cpuLimitMilli: cpu, memoryLimitBytes: memory }: ContainerSpe
     // No swap on top of it, as in Kubernetes.
     ...memory > 0 ? { Memory: memory, MemorySwap: memory } : {},
   };
-}
-
-/** Creates, or finds the one of that name: it was made by an earlier run of this call. */
-async function createOrAdopt(
-  docker: Dockerode, spec: Dockerode.ContainerCreateOptions,
-): Promise<Dockerode.Container> {
-  try {
-    return await docker.createContainer(spec);
-  } catch (error) {
-    if (statusOf(error) !== 409 || spec.name === undefined) throw error;
-    return docker.getContainer((await docker.getContainer(spec.name).inspect()).Id);
-  }
-}
-
-/** 304: it runs already. */
-async function startIfStopped(container: Dockerode.Container): Promise<void> {
-  await ignoring([304], container.start());
 }
 
 async function start({ docker, messages }: Machine, id: string): Promise<Done> {
@@ -301,14 +270,6 @@ async function list({ docker, owner, hostIP, messages }: Machine): Promise<Done>
     else containers.push(await messages.factOf(info));
   }
   return { value: '', list: { sandboxes, containers } };
-}
-
-async function ignoring(statuses: readonly number[], work: Promise<unknown>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (!statuses.includes(statusOf(error))) throw error;
-  }
 }
 
 // ── failures ─────────────────────────────────────────────────────────────────────────────────────────────
