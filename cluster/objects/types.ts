@@ -2,6 +2,8 @@
 // named, every other field of an object is kept as it came. Source: Kubernetes API reference, v1.36.
 // Objects are immutable once stored: whoever changes one makes a new one.
 
+import type { PodPlacement } from './placement-types.ts';
+
 export interface OwnerReference {
   readonly apiVersion: string; readonly kind: string; readonly name: string; readonly uid: string;
   readonly controller?: boolean; readonly blockOwnerDeletion?: boolean;
@@ -126,7 +128,7 @@ export interface ContainerSecurityContext extends CommonSecurityContext {
 /** Added to a pod that runs, to look into it; its resources, ports and probes can't be set. */
 export interface EphemeralContainer extends Container { readonly targetContainerName?: string }
 
-export interface PodSpec {
+export interface PodSpec extends PodPlacement {
   readonly containers: readonly Container[];
   readonly initContainers?: readonly Container[];
   readonly ephemeralContainers?: readonly EphemeralContainer[];

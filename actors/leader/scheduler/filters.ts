@@ -4,6 +4,7 @@
 // a filter that is content answers with the one empty list.
 
 import { tolerates } from '../node/eviction.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { isPortTaken } from './view.ts';
 import type { NodeView } from './view.ts';
@@ -51,10 +52,8 @@ const taintToleration: Filter = {
 
 const nodeAffinity: Filter = {
   name: 'NodeAffinity',
-  explain: ({ selector }, { node }) => {
-    if (selector.length === 0) return content;
-    const { labels = {} } = node.metadata;
-    const matches = selector.every(([key, value]) => Object.hasOwn(labels, key) && labels[key] === value);
+  explain: ({ pod }, { node }) => {
+    const matches = matchesNodeAffinity(pod.spec, node);
     return matches ? content : ["node(s) didn't match Pod's node affinity/selector"];
   },
 };
