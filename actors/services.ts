@@ -7,7 +7,7 @@ import type { NodeName, PeerId, Term } from '../cluster/ids.ts';
 import type { Random } from '../cluster/random.ts';
 import type { Op, Outcome, Refusal } from '../cluster/state/types.ts';
 import type { State } from '../cluster/state/state.ts';
-import type { Beat, Liveness } from '../cluster/gossip/types.ts';
+import type { Beat, Liveness } from '../cluster/protocol/gossip.ts';
 import type { RuntimeUsage } from '../cluster/usage.ts';
 import type { Callouts } from './core/callouts.ts';
 

@@ -6,7 +6,7 @@ import { closeSync, fdatasync, fsyncSync, openSync, write, writeSync } from 'nod
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { index, term } from '../cluster/ids.ts';
-import type { Entry } from '../cluster/log/types.ts';
+import type { Entry } from '../cluster/protocol/log.ts';
 import { openDisk } from '../runtime/ports/disk.ts';
 import { inScratch } from './scratch.ts';
 

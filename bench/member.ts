@@ -8,7 +8,7 @@ import { index, term } from '../cluster/ids.ts';
 import type { PeerId } from '../cluster/ids.ts';
 import { limits } from '../cluster/limits.ts';
 import { createLog, describe, step } from '../cluster/log/log.ts';
-import type { LogEffect, LogEvent, LogMember, LogRecovery, LogTimer } from '../cluster/log/types.ts';
+import type { LogEffect, LogEvent, LogMember, LogRecovery, LogTimer } from '../cluster/protocol/log.ts';
 import type { PeerEvent } from '../cluster/ports.ts';
 import { fromU32 } from '../cluster/random.ts';
 import { decodeMessage, encodeMembers, encodeMessage, isRefusal } from '../cluster/wire.ts';

@@ -21,7 +21,7 @@ import { parseTime, rfc3339 } from './objects/time.ts';
 import type { Secret } from './objects/types.ts';
 import type { Index, PeerId, Term } from './ids.ts';
 import { limits } from './limits.ts';
-import type { LogMember } from './log/types.ts';
+import type { LogMember } from './protocol/log.ts';
 import type { JoinMessage } from './messages.ts';
 import type { Random } from './random.ts';
 

@@ -2,10 +2,10 @@
 // A message may be lost, repeated, delayed or overtaken; none may do harm by it.
 
 import type { Index, ObjectKey, PeerId, Revision, Term } from './ids.ts';
-import type { GossipMessage, RepairMessage } from './gossip/types.ts';
-import type { LogMember, LogMessage } from './log/types.ts';
-import type { CommandId } from './state/types.ts';
-import type { LogsRequest, StreamsRequest } from './api/request.ts';
+import type { GossipMessage, RepairMessage } from './protocol/gossip.ts';
+import type { LogMember, LogMessage } from './protocol/log.ts';
+import type { CommandId } from './objects/commands.ts';
+import type { LogsRequest, StreamsRequest } from './protocol/request.ts';
 import type { FlowInput, FlowOutput } from './flow.ts';
 import type { NodeUsage } from './usage.ts';
 

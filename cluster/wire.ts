@@ -5,11 +5,11 @@
 // `WireRefusal`; everything else has exactly the type it says, within the limits, and shares no memory with
 // the frame. A number on the wire, once given a meaning, keeps it: tables grow at the end.
 
-import type { LogMember, SnapshotMeta } from './log/types.ts';
-import type { FeedBatch } from './gossip/types.ts';
-import type { Command, CommandId } from './state/types.ts';
+import type { LogMember, SnapshotMeta } from './protocol/log.ts';
+import type { FeedBatch } from './protocol/gossip.ts';
+import type { Command, CommandId } from './objects/commands.ts';
 import type { JoinMessage, PeerMessage } from './messages.ts';
-import type { LogsRequest } from './api/request.ts';
+import type { LogsRequest } from './protocol/request.ts';
 import { nodeName, revision } from './ids.ts';
 import type { ObjectKey } from './ids.ts';
 import { assert, unreachable } from './assert.ts';

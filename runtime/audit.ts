@@ -7,16 +7,9 @@ import { readAuditPolicy } from '../cluster/api/access/auditpolicy.ts';
 import type { AuditPolicy } from '../cluster/api/access/auditpolicy.ts';
 import { openAuditLog } from './ports/audit.ts';
 import type { AuditLog } from './ports/audit.ts';
+import type { AuditSettings } from './settings.ts';
 
-/** Flags of `shoal start`, by the names that kube-apiserver has for them. */
-export interface AuditSettings {
-  readonly policyFile: string;
-  /** `-`: the standard output. */
-  readonly logPath: string;
-  readonly maxSizeMB: number;
-  /** 0: all. */
-  readonly maxBackups: number;
-}
+export type { AuditSettings } from './settings.ts';
 
 export const maxSizeMBDefault = 100;
 

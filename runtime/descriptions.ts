@@ -7,8 +7,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { makeAhead } from '../cluster/api/openapi/definitions.ts';
-import type { Description, Descriptions } from '../cluster/api/request.ts';
+import { makeAhead } from '../cluster/api/discovery/openapi/definitions.ts';
+import type { Description, Descriptions } from '../cluster/protocol/request.ts';
 
 const library = '@kubernetes/client-node';
 

@@ -7,7 +7,7 @@ import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { availableParallelism, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { authorityIn } from '../cluster/api/access/authority.ts';
-import { versionInfo } from '../cluster/api/version.ts';
+import { versionInfo } from '../cluster/api/model/version.ts';
 import { nodeName } from '../cluster/ids.ts';
 import { bootstrapRecovery } from '../cluster/log/log.ts';
 import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';

@@ -7,7 +7,6 @@ import {
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { join } from 'node:path';
 
-import type { AuditSettings } from './audit.ts';
 
 export type RuntimeChoice = 'auto' | 'docker' | 'process';
 
@@ -88,4 +87,14 @@ function firstAddress(): string {
     if (found !== undefined) return found.address;
   }
   return '127.0.0.1';
+}
+
+/** Flags of `shoal start`, by the names that kube-apiserver has for them. */
+export interface AuditSettings {
+  readonly policyFile: string;
+  /** `-`: the standard output. */
+  readonly logPath: string;
+  readonly maxSizeMB: number;
+  /** 0: all. */
+  readonly maxBackups: number;
 }

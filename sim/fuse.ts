@@ -5,7 +5,7 @@
 // changes nothing.
 
 import type { PeerId } from '../cluster/ids.ts';
-import type { Entry } from '../cluster/log/types.ts';
+import type { Entry } from '../cluster/protocol/log.ts';
 import type { Ports } from '../cluster/ports.ts';
 import { decodeCommand, decodeMessage, isRefusal } from '../cluster/wire.ts';
 import { logNumbers, logTypes } from './check/frames.ts';

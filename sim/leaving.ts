@@ -5,7 +5,7 @@
 
 import { objectKey } from '../cluster/ids.ts';
 import { resources } from '../cluster/objects/objects.ts';
-import type { LogMember } from '../cluster/log/types.ts';
+import type { LogMember } from '../cluster/protocol/log.ts';
 import { get } from '../cluster/state/query.ts';
 import { createRandom, hash32 } from '../cluster/random.ts';
 import { empty, leaderOf } from './losing.ts';

@@ -4,7 +4,7 @@
 //
 // What always holds: nothing is lost but where the atlas allows it, asked at that very moment.
 
-import type { LogMember } from '../cluster/log/types.ts';
+import type { LogMember } from '../cluster/protocol/log.ts';
 import { hash32 } from '../cluster/random.ts';
 import { decodeMembers, isRefusal } from '../cluster/wire.ts';
 import { holds } from './check/log.ts';

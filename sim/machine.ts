@@ -6,7 +6,7 @@ import { assert } from '../cluster/assert.ts';
 import { nodeName, peerId, resourceName } from '../cluster/ids.ts';
 import type { PeerId } from '../cluster/ids.ts';
 import { bootstrapRecovery } from '../cluster/log/log.ts';
-import type { LogMember } from '../cluster/log/types.ts';
+import type { LogMember } from '../cluster/protocol/log.ts';
 import { secretFromToken } from '../cluster/join.ts';
 import type {
   ContainersPort, DiskPort, DiskRecovery, NetworkPort, OncePort, PeerEvent, Ports,

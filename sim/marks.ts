@@ -6,7 +6,7 @@
 // about any more, because the core has changed, is taken out of the list: a campaign that misses one fails.
 
 import type { PeerId } from '../cluster/ids.ts';
-import type { LogMember } from '../cluster/log/types.ts';
+import type { LogMember } from '../cluster/protocol/log.ts';
 import type { DiskWrite } from '../cluster/ports.ts';
 import type { Applied, Change } from '../cluster/state/types.ts';
 import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './check/frames.ts';

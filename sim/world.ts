@@ -4,7 +4,7 @@
 
 import { assert } from '../cluster/assert.ts';
 import { votersFor } from '../cluster/log/voters.ts';
-import type { LogMember } from '../cluster/log/types.ts';
+import type { LogMember } from '../cluster/protocol/log.ts';
 import type { PeerEvent } from '../cluster/ports.ts';
 import { toldReason } from '../actors/peer.ts';
 import { leftReason } from '../actors/membership/departures.ts';

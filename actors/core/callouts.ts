@@ -7,9 +7,9 @@
 
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { remembered } from '../../cluster/api/callout/call.ts';
-import type { Callout, CalloutAnswer } from '../../cluster/api/callout/call.ts';
-import type { ApiContext } from '../../cluster/api/request.ts';
+import { remembered } from '../../cluster/protocol/call.ts';
+import type { Callout, CalloutAnswer } from '../../cluster/protocol/call.ts';
+import type { ApiContext } from '../../cluster/protocol/request.ts';
 import type { OutboundDone, OutboundFailure, OutboundResult } from '../../cluster/ports.ts';
 import type { Core } from './core.ts';
 import { createKeptAnswers } from './kept-answers.ts';

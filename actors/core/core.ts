@@ -1,7 +1,7 @@
 // What the parts of a peer share: ports, clock, state, and the rule that a callback is an event of its own.
 // What always holds: `deferred` work runs after the event that caused it, in the order it was deferred.
 
-import type { Descriptions } from '../../cluster/api/request.ts';
+import type { Descriptions } from '../../cluster/protocol/request.ts';
 import { fromU32 } from '../../cluster/random.ts';
 import type { AuditPolicy } from '../../cluster/api/access/auditpolicy.ts';
 import type { Random } from '../../cluster/random.ts';

@@ -5,7 +5,7 @@
 // heard any more, what it said before stands in, and says so.
 
 import { limits } from '../../cluster/limits.ts';
-import type { Callout, CalloutAnswer } from '../../cluster/api/callout/call.ts';
+import type { Callout, CalloutAnswer } from '../../cluster/protocol/call.ts';
 
 export interface KeptAnswers {
   /** Null: it is to be asked. */

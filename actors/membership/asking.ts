@@ -7,7 +7,7 @@
 import type { Index, PeerId } from '../../cluster/ids.ts';
 import { revision } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { Core } from '../core/core.ts';
 

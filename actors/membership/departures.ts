@@ -7,7 +7,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
 
 /** Why a peer stops that was taken out. */

@@ -5,7 +5,7 @@ import { unreachable } from '../../cluster/assert.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { createJoiner, createNonce, stepJoiner } from '../../cluster/join.ts';
 import type { Joiner, JoinerEffect, JoinerEvent } from '../../cluster/join.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { Core } from '../core/core.ts';
 

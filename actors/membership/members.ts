@@ -13,7 +13,7 @@ import { objectKey } from '../../cluster/ids.ts';
 import { nextChange, votersFor } from '../../cluster/log/voters.ts';
 import type { CaughtUp } from '../../cluster/log/voters.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage, PeerMessage } from '../../cluster/messages.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Secret } from '../../cluster/objects/types.ts';

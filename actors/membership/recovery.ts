@@ -5,7 +5,7 @@
 // a peer whose log is known to be shorter than what another one that is left has applied.
 
 import { isQuorate } from '../../cluster/log/voters.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerStatus } from '../serving/status.ts';
 
 export type Recovery =

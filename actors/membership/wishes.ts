@@ -8,7 +8,7 @@ import type { Index, PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { isQuorate, successor } from '../../cluster/log/voters.ts';
 import type { CaughtUp } from '../../cluster/log/voters.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 
 /** `asOf`: what whoever wishes had applied. */
 export type Wish =

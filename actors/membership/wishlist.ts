@@ -7,7 +7,7 @@
 import { index } from '../../cluster/ids.ts';
 import type { Index, PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
 import { wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';

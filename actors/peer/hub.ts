@@ -7,7 +7,7 @@ import { index, nodeName } from '../../cluster/ids.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage, PeerMessage } from '../../cluster/messages.ts';
 import type { DiskRecovery } from '../../cluster/ports.ts';
 import type { Applied } from '../../cluster/state/types.ts';

@@ -5,7 +5,7 @@
 // acts on an older one.
 
 import type { Term } from '../../cluster/ids.ts';
-import type { LogsRequest, StreamsRequest } from '../../cluster/api/request.ts';
+import type { LogsRequest, StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { FlowTarget } from '../../cluster/flow.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';

@@ -8,7 +8,7 @@
 
 import { limits } from '../../cluster/limits.ts';
 import type { Index } from '../../cluster/ids.ts';
-import type { Entry, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { encodeChunks } from '../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Core } from '../core/core.ts';

@@ -13,7 +13,7 @@ import { membersOf } from '../../cluster/log/record.ts';
 import { isCaughtUp } from '../../cluster/log/role.ts';
 import type {
   Entry, LogEffect, LogEvent, LogMember, LogRecovery, LogRole, SnapshotMeta,
-} from '../../cluster/log/types.ts';
+} from '../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import type { LogDiskEvent } from '../../cluster/ports.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';

@@ -5,7 +5,7 @@
 // time, for all who ask meanwhile; one that nobody fetches is dropped.
 
 import { limits } from '../../cluster/limits.ts';
-import type { SnapshotMeta } from '../../cluster/log/types.ts';
+import type { SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { encodeChunks, joined } from '../../cluster/state/snapshot.ts';
 import type { Core } from '../core/core.ts';
 

@@ -16,9 +16,9 @@ import { createRepair, repairStep } from '../../cluster/gossip/repair.ts';
 import type {
   Beat, FeedBatch, GossipEffect, GossipEvent, GossipMessage, Liveness, PublisherEvent, ReceiverEvent,
   RepairEvent, RepairMessage, RepairView,
-} from '../../cluster/gossip/types.ts';
+} from '../../cluster/protocol/gossip.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { Entry, LogEvent, LogMember } from '../../cluster/log/types.ts';
+import type { Entry, LogEvent, LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import { encodeFeed } from '../../cluster/wire.ts';
 import type { Consensus, RoleView } from './consensus.ts';

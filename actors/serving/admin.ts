@@ -3,9 +3,9 @@
 // alone.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import { failure } from '../../cluster/api/status.ts';
-import type { ApiRequest, ApiResponse } from '../../cluster/api/request.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import { failure } from '../../cluster/protocol/status.ts';
+import type { ApiRequest, ApiResponse } from '../../cluster/protocol/request.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../services.ts';
 import type { Core } from '../core/core.ts';

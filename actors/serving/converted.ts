@@ -6,10 +6,10 @@
 
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { isWanted } from '../../cluster/api/callout/call.ts';
-import type { WatchRequest } from '../../cluster/api/request.ts';
-import { failure, isProblem } from '../../cluster/api/status.ts';
-import type { Problem } from '../../cluster/api/status.ts';
+import { isWanted } from '../../cluster/protocol/call.ts';
+import type { WatchRequest } from '../../cluster/protocol/request.ts';
+import { failure, isProblem } from '../../cluster/protocol/status.ts';
+import type { Problem } from '../../cluster/protocol/status.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { Callouts, Thinking } from '../core/callouts.ts';
 

@@ -9,8 +9,8 @@
 import type { PeerId, RequestId } from '../../cluster/ids.ts';
 import { unreachable } from '../../cluster/assert.ts';
 import { limits } from '../../cluster/limits.ts';
-import { failure } from '../../cluster/api/status.ts';
-import type { ApiResponse, StreamsRequest } from '../../cluster/api/request.ts';
+import { failure } from '../../cluster/protocol/status.ts';
+import type { ApiResponse, StreamsRequest } from '../../cluster/protocol/request.ts';
 import { failedFlow } from '../../cluster/flow.ts';
 import type { FlowEnd, FlowInput, FlowOutput, FlowTarget } from '../../cluster/flow.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';

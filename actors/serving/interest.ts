@@ -3,7 +3,7 @@
 // What always holds: whoever a change concerns is among those that are found for it.
 
 import type { ObjectKey } from '../../cluster/ids.ts';
-import type { Only, WatchRequest } from '../../cluster/api/request.ts';
+import type { Only, WatchRequest } from '../../cluster/protocol/request.ts';
 import type { Change } from '../../cluster/state/types.ts';
 
 type Watcher = Pick<WatchRequest, 'prefix' | 'only'>;

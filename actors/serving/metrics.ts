@@ -6,7 +6,7 @@
 // What always holds: a figure that nobody has is left out, never zero.
 // Source: Kubernetes Metrics Reference (names, labels and meanings).
 
-import { versionInfo } from '../../cluster/api/version.ts';
+import { versionInfo } from '../../cluster/api/model/version.ts';
 import { metricsText, single } from '../../cluster/metrics.ts';
 import type { Family, Sample } from '../../cluster/metrics.ts';
 import { objectCounts } from '../../cluster/state/query.ts';

@@ -6,13 +6,13 @@
 // breaks off is broken off for its client, too, who could take it for whole otherwise.
 // Source: kube-aggregator pkg/apiserver/handler_proxy.go; apimachinery util/proxy (redirects).
 
-import { plainText } from '../../cluster/api/output.ts';
+import { plainText } from '../../cluster/api/output/output.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { answeredHeaders } from '../../cluster/api/aggregation/proxy.ts';
 import { failureText } from '../../cluster/api/callout/failure.ts';
-import type { ApiResponse, ProxyRequest } from '../../cluster/api/request.ts';
-import { deadlineExceeded, failure } from '../../cluster/api/status.ts';
+import type { ApiResponse, ProxyRequest } from '../../cluster/protocol/request.ts';
+import { deadlineExceeded, failure } from '../../cluster/protocol/status.ts';
 import type { OutboundFailure, OutboundStreamEvent } from '../../cluster/ports.ts';
 import { unreached } from '../core/callouts.ts';
 import type { Core } from '../core/core.ts';

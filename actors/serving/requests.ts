@@ -7,9 +7,9 @@
 
 import { isOfResource } from '../../cluster/api/access/attributes.ts';
 import type { Attributes, ResourceAttributes } from '../../cluster/api/access/attributes.ts';
-import { registryOf } from '../../cluster/api/registry.ts';
-import type { ApiRequest } from '../../cluster/api/request.ts';
-import { reviews } from '../../cluster/api/route.ts';
+import { registryOf } from '../../cluster/api/routing/registry.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
+import { reviews } from '../../cluster/api/routing/route.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { newDistribution, observe } from '../../cluster/metrics.ts';

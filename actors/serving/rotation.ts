@@ -3,8 +3,8 @@
 
 import { rotateKeysOp, tokenKeysKey } from '../../cluster/api/access/keys.ts';
 import type { TokenKeys } from '../../cluster/api/access/keys.ts';
-import { failure } from '../../cluster/api/status.ts';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import { failure } from '../../cluster/protocol/status.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../services.ts';

@@ -15,11 +15,11 @@ import {
 } from '../../cluster/api/access/authenticate.ts';
 import type { TokenRefusal } from '../../cluster/api/access/authenticate.ts';
 import { impersonated } from '../../cluster/api/access/impersonate.ts';
-import { opensStreams } from '../../cluster/api/streams.ts';
-import { deadlineExceeded, failure, isProblem, problem, problemResponse } from '../../cluster/api/status.ts';
+import { opensStreams } from '../../cluster/api/verbs/streams.ts';
+import { deadlineExceeded, failure, isProblem, problem, problemResponse } from '../../cluster/protocol/status.ts';
 import type {
   ApiContext, ApiRequest, ApiResponse, ApiResult, PendingCommand, UserInfo,
-} from '../../cluster/api/request.ts';
+} from '../../cluster/protocol/request.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import type { Op, Outcome } from '../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../services.ts';

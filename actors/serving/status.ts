@@ -1,7 +1,7 @@
 // What a peer says of itself and of the cluster: `shoal status`, `/shoal/v1/status`.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { Beat, Liveness } from '../../cluster/gossip/types.ts';
+import type { Beat, Liveness } from '../../cluster/protocol/gossip.ts';
 import type { NetworkStats } from '../../cluster/ports.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import { epochOf } from '../../cluster/log/recover.ts';

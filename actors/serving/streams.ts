@@ -7,9 +7,9 @@
 import { objectKey, peerId } from '../../cluster/ids.ts';
 import type { PeerId, RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { failure } from '../../cluster/api/status.ts';
+import { failure } from '../../cluster/protocol/status.ts';
 import { resources } from '../../cluster/objects/objects.ts';
-import type { ApiResponse, LogsRequest } from '../../cluster/api/request.ts';
+import type { ApiResponse, LogsRequest } from '../../cluster/protocol/request.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import { get } from '../../cluster/state/query.ts';

@@ -7,8 +7,8 @@
 
 import type { RequestId, Revision } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { outdatedBy } from '../../cluster/api/custom/outdated.ts';
-import type { WatchRequest } from '../../cluster/api/request.ts';
+import { outdatedBy } from '../../cluster/api/routing/outdated.ts';
+import type { WatchRequest } from '../../cluster/protocol/request.ts';
 import { changesSince } from '../../cluster/state/watch.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { Callouts, Thinking } from '../core/callouts.ts';

@@ -4,7 +4,7 @@
 import type { PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { takeBeats, takeRumours } from './rumours.ts';
-import type { Beat, Rumour } from './types.ts';
+import type { Beat, Rumour } from '../protocol/gossip.ts';
 import { clusterSize } from './view.ts';
 import type { Membership } from './view.ts';
 

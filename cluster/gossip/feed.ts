@@ -9,10 +9,10 @@ import { assert, unreachable } from '../assert.ts';
 import { index } from '../ids.ts';
 import type { Index, PeerId, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { Entry } from '../log/types.ts';
+import type { Entry } from '../protocol/log.ts';
 import type {
   FeedBatch, LogView, PublisherEffect, PublisherEvent, ReceiverEffect, ReceiverEvent,
-} from './types.ts';
+} from '../protocol/gossip.ts';
 
 // ── the leader's side ────────────────────────────────────────────────────────────────────────────────────
 

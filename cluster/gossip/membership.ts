@@ -15,7 +15,7 @@ import {
 } from './probe.ts';
 import { createRumours, forget, tell, tellBeat } from './rumours.ts';
 import { deadlineOf } from './suspicion.ts';
-import type { Beat, GossipEffect, GossipEvent, GossipMessage, GossipTimer, Liveness } from './types.ts';
+import type { Beat, GossipEffect, GossipEvent, GossipMessage, GossipTimer, Liveness } from '../protocol/gossip.ts';
 import { clusterSize, hear, hearBeat, riseAsKept, saysMore, tellOwn } from './view.ts';
 import type { Membership, Turn } from './view.ts';
 

@@ -11,7 +11,7 @@ import type { PeerId } from '../ids.ts';
 import { unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
 import { compose } from './compose.ts';
-import type { GossipEffect, GossipMessage } from './types.ts';
+import type { GossipEffect, GossipMessage } from '../protocol/gossip.ts';
 import { changeHealth, hear } from './view.ts';
 import type { Membership, Turn } from './view.ts';
 

@@ -11,11 +11,11 @@ import { assert, unreachable } from '../assert.ts';
 import { index } from '../ids.ts';
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { SnapshotMeta } from '../log/types.ts';
+import type { SnapshotMeta } from '../protocol/log.ts';
 import type { Random } from '../random.ts';
 import { createServed, expireServed, serve } from './serve.ts';
 import type { Served } from './serve.ts';
-import type { RepairEffect, RepairEvent, RepairMessage, RepairTimer, RepairView } from './types.ts';
+import type { RepairEffect, RepairEvent, RepairMessage, RepairTimer, RepairView } from '../protocol/gossip.ts';
 
 type Phase =
   /** Nobody is known to be ahead. */

@@ -5,7 +5,7 @@
 
 import type { PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { Rumour } from './types.ts';
+import type { Rumour } from '../protocol/gossip.ts';
 
 interface Told {
   told: number;

@@ -5,8 +5,8 @@
 import type { PeerId } from '../ids.ts';
 import { index } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { SnapshotMeta } from '../log/types.ts';
-import type { FeedBatch, RepairEffect, RepairMessage, RepairView } from './types.ts';
+import type { SnapshotMeta } from '../protocol/log.ts';
+import type { FeedBatch, RepairEffect, RepairMessage, RepairView } from '../protocol/gossip.ts';
 
 interface Snapshot { readonly meta: SnapshotMeta; readonly data: Uint8Array }
 

@@ -14,7 +14,7 @@ import { outdate, tell, tellBeat } from './rumours.ts';
 import type { Rumours } from './rumours.ts';
 import { confirm, suspicionOf } from './suspicion.ts';
 import type { Suspicion } from './suspicion.ts';
-import type { Beat, GossipEffect, GossipTimer, Liveness, Rumour } from './types.ts';
+import type { Beat, GossipEffect, GossipTimer, Liveness, Rumour } from '../protocol/gossip.ts';
 
 export interface PeerView {
   status: Liveness;

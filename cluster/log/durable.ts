@@ -7,7 +7,7 @@ import { index as toIndex } from '../ids.ts';
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { Log } from './log.ts';
-import type { Entry, LogEffect, LogMessage, SnapshotMeta } from './types.ts';
+import type { Entry, LogEffect, LogMessage, SnapshotMeta } from '../protocol/log.ts';
 
 export interface Durable {
   /** The last token handed out, and the last one acknowledged. */

@@ -17,7 +17,7 @@ import { appendEntries } from './record.ts';
 import { createLeading, isLive, startRound } from './replicate.ts';
 import type { Progress } from './replicate.ts';
 import { becomeFollower, hearsLeader, isCaughtUp, isVoter, restartElectionTimer } from './role.ts';
-import type { LogMessage } from './types.ts';
+import type { LogMessage } from '../protocol/log.ts';
 import { quorum } from './voters.ts';
 
 type VoteRequest = Extract<LogMessage, { readonly lastTerm: Term }>;

@@ -7,7 +7,7 @@ import { assert, present } from '../assert.ts';
 import { index as toIndex } from '../ids.ts';
 import type { Index, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { Entry, SnapshotMeta } from './types.ts';
+import type { Entry, SnapshotMeta } from '../protocol/log.ts';
 
 export class Entries {
   /** Index and term of the entry before the first one held. */

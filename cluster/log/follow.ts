@@ -10,7 +10,7 @@ import { sendDurably } from './durable.ts';
 import type { Log } from './log.ts';
 import { commitTo, mergeEntries, wellFormed } from './record.ts';
 import { becomeFollower, hear } from './role.ts';
-import type { Entry, LogMessage } from './types.ts';
+import type { Entry, LogMessage } from '../protocol/log.ts';
 
 type Append = Extract<LogMessage, { readonly type: 'append' }>;
 

@@ -39,7 +39,7 @@ import {
 import type { Incoming } from './snapshot.ts';
 import type {
   Entry, LogEffect, LogEvent, LogMember, LogMessage, LogRecovery, LogRole, LogTimer,
-} from './types.ts';
+} from '../protocol/log.ts';
 
 export { metaAt };
 

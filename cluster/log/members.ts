@@ -5,7 +5,7 @@
 
 import { assert } from '../assert.ts';
 import type { Index, PeerId } from '../ids.ts';
-import type { LogMember } from './types.ts';
+import type { LogMember } from '../protocol/log.ts';
 
 export interface Config {
   readonly index: Index;

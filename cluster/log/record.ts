@@ -8,7 +8,7 @@ import { noteAppended, noteTruncated } from './durable.ts';
 import type { Log } from './log.ts';
 import { configAt, createConfig, forgetConfigs, lastConfig } from './members.ts';
 import type { Config } from './members.ts';
-import type { Entry, LogMember, SnapshotMeta } from './types.ts';
+import type { Entry, LogMember, SnapshotMeta } from '../protocol/log.ts';
 
 /** Adds entries that follow the last one. The array is kept, so nobody may change it afterwards. */
 export function appendEntries(log: Log, entries: readonly Entry[]): void {

@@ -16,7 +16,7 @@ import type { Log } from './log.ts';
 import { lastConfig, sortMembers } from './members.ts';
 import { appendEntries } from './record.ts';
 import { becomeFollower, isCaughtUp } from './role.ts';
-import type { LogMember } from './types.ts';
+import type { LogMember } from '../protocol/log.ts';
 
 /** How often the cluster was recovered, by its terms: each time begins a new stretch of them. */
 export const epochOf = (term: Term): number => Math.floor(term / limits.recoveryTermStep);

@@ -19,7 +19,7 @@ import { commitTo } from './record.ts';
 import { becomeFollower } from './role.ts';
 import { askForSnapshot } from './snapshot.ts';
 import type { Transfer } from './snapshot.ts';
-import type { Entry, LogMessage } from './types.ts';
+import type { Entry, LogMessage } from '../protocol/log.ts';
 import { quorum, reachedByQuorum } from './voters.ts';
 
 export interface Leading {

@@ -17,7 +17,7 @@ import { commitTo } from './record.ts';
 import { isLive, noteAnswer, resume } from './replicate.ts';
 import type { Progress } from './replicate.ts';
 import { becomeFollower, hear } from './role.ts';
-import type { LogMessage, SnapshotMeta } from './types.ts';
+import type { LogMessage, SnapshotMeta } from '../protocol/log.ts';
 
 /** A snapshot under way to one follower; `meta` null: the owner has not encoded it yet. */
 export interface Transfer {

@@ -4,7 +4,7 @@
 
 import type { Index, Term } from '../ids.ts';
 import { index, term } from '../ids.ts';
-import type { Entry, HardState, LogRecovery, SnapshotMeta } from './types.ts';
+import type { Entry, HardState, LogRecovery, SnapshotMeta } from '../protocol/log.ts';
 
 export interface StoredLog {
   hard: HardState;

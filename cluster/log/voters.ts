@@ -11,7 +11,7 @@
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { compareIds, sortMembers } from './members.ts';
-import type { LogMember } from './types.ts';
+import type { LogMember } from '../protocol/log.ts';
 
 /** What of each live member is applied, by its beats: who is best fit to vote. */
 export type CaughtUp = ReadonlyMap<PeerId, Index>;

@@ -3,9 +3,9 @@
 
 import { objectKey, resourceName, revision, uid } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
-import type { Expectation, Op } from '../state/types.ts';
 import { rfc3339 } from './time.ts';
 import type { KubeObject, ObjectMeta, OwnerReference } from './types.ts';
+import type { Expectation, Op } from './commands.ts';
 
 /** Of an EndpointSlice: the Service that it is of. */
 export const serviceNameLabel = 'kubernetes.io/service-name';

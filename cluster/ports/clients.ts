@@ -1,7 +1,7 @@
 // The port for clients of the HTTPS API.
 
 import type { RequestId } from '../ids.ts';
-import type { ApiRequest, ApiResponse, Slices, StreamsRequest } from '../api/request.ts';
+import type { ApiRequest, ApiResponse, Slices, StreamsRequest } from '../protocol/request.ts';
 import type { FlowChannel, FlowEnd, FlowInput } from '../flow.ts';
 
 /**

@@ -1,7 +1,7 @@
 // The port for the log and snapshots on stable storage.
 
 import type { Index } from '../ids.ts';
-import type { Entry, HardState, LogRecovery, SnapshotMeta } from '../log/types.ts';
+import type { Entry, HardState, LogRecovery, SnapshotMeta } from '../protocol/log.ts';
 
 /**
  * The log's and the snapshot's home, and a few small facts. Writes are carried out in the order of the calls;

@@ -1,6 +1,6 @@
 // The port for work that simulated peers share.
 
-import type { Entry } from '../log/types.ts';
+import type { Entry } from '../protocol/log.ts';
 
 /**
  * Work that many peers of one process would do alike, done once: in a simulation each reads the same bytes,

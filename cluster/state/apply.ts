@@ -7,7 +7,7 @@
 import { revision as asRevision } from '../ids.ts';
 import { assert } from '../assert.ts';
 import type { KubeObject } from '../objects/types.ts';
-import type { Entry } from '../log/types.ts';
+import type { Entry } from '../protocol/log.ts';
 import { eachTime } from '../ports.ts';
 import type { OncePort } from '../ports.ts';
 import { decodeCommand, isRefusal } from '../wire.ts';

@@ -10,10 +10,10 @@ import { revision, uid } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { KubeObject } from '../objects/types.ts';
-import type { Command, CommandId, Expectation, Op } from '../state/types.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';
 import type { Fields } from './fields.ts';
+import type { Command, CommandId, Expectation, Op } from '../objects/commands.ts';
 
 /** Positions are the numbers on the wire: add at the end only. */
 const opNames = ['create', 'update', 'delete'] as const satisfies readonly Op['op'][];

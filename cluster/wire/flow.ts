@@ -1,6 +1,6 @@
 // How flows (exec, attach, port-forward) look on the wire: what is wanted, what goes in, what comes out.
 
-import type { StreamsRequest } from '../api/request.ts';
+import type { StreamsRequest } from '../protocol/request.ts';
 import { unreachable } from '../assert.ts';
 import type { FlowEnd, FlowInput, FlowOutput } from '../flow.ts';
 import { nodeName } from '../ids.ts';

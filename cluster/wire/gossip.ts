@@ -2,7 +2,7 @@
 
 import { assert, unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
-import type { Beat, FeedBatch, GossipMessage, Liveness, RepairMessage, Rumour } from '../gossip/types.ts';
+import type { Beat, FeedBatch, GossipMessage, Liveness, RepairMessage, Rumour } from '../protocol/gossip.ts';
 import { cut } from './codec.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';

@@ -5,7 +5,7 @@ import type { Index, Term } from '../ids.ts';
 import { index } from '../ids.ts';
 import { assert, unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
-import type { Entry, LogMember, LogMessage, SnapshotMeta } from '../log/types.ts';
+import type { Entry, LogMember, LogMessage, SnapshotMeta } from '../protocol/log.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';
 import type { Fields } from './fields.ts';

@@ -4,7 +4,7 @@
 // What always holds: what is said behind the slices of a request waits for them, within the bound of a slow
 // watcher; each request is told of as closed once its slices, and whatever waits behind them, are written.
 
-import type { ApiResponse, Slices } from '../../cluster/api/request.ts';
+import type { ApiResponse, Slices } from '../../cluster/protocol/request.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';

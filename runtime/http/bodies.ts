@@ -6,8 +6,8 @@
 // time is given up; of a client that goes away in the middle nothing is kept and nothing is told; requests
 // that arrive all at once are handed on over several turns of the event loop.
 
-import { failure } from '../../cluster/api/status.ts';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import { failure } from '../../cluster/protocol/status.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
 import { createTurns } from './turns.ts';

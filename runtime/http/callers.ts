@@ -2,7 +2,7 @@
 // and how many stood for nobody.
 
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import type { UserInfo } from '../../cluster/api/request.ts';
+import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
 

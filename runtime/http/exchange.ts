@@ -7,7 +7,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Readable, Writable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 
 export interface Exchange {

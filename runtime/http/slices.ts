@@ -7,7 +7,7 @@
 
 import { constants, createGzip } from 'node:zlib';
 import type { Gzip } from 'node:zlib';
-import type { Slices } from '../../cluster/api/request.ts';
+import type { Slices } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
 

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { AssertionFailure, assert } from '../../cluster/assert.ts';
 import type { Index } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { SnapshotMeta } from '../../cluster/log/types.ts';
+import type { SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskPort, DiskRecovery, DiskWrite } from '../../cluster/ports.ts';
 import { syncDirectory } from './disk/files.ts';
 import { lockDirectory } from './disk/lock.ts';

@@ -5,7 +5,7 @@
 import { assert } from '../../cluster/assert.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { Entry, LogMember, LogRecovery, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogRecovery, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
 import type { LogOracle } from './log.ts';

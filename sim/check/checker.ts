@@ -4,7 +4,7 @@
 import { present } from '../../cluster/assert.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { Entry, LogMember, LogRecovery } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogRecovery } from '../../cluster/protocol/log.ts';
 import { eachTime } from '../../cluster/ports.ts';
 import type { DiskWrite, OncePort } from '../../cluster/ports.ts';
 import { contentsOf } from '../../cluster/state/state.ts';

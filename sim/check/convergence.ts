@@ -2,7 +2,7 @@
 // nobody wants. A function of the committed state and of what truly runs; the first thing that is missing is
 // named. What always holds: it only looks, and is asked now and then, not after every event.
 
-import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/deletion.ts';
+import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../cluster/objects/job.ts';
 import type { Job } from '../../cluster/objects/job.ts';
 import { resources, serviceNameLabel } from '../../cluster/objects/objects.ts';

@@ -2,7 +2,7 @@
 // disruption budget or as an endpoint, had seen it ready and not on its way out. Judged from the committed
 // history.
 
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { controllerOf, resources } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { EndpointSlice, KubeObject, Pod, ReplicaSet } from '../../cluster/objects/types.ts';

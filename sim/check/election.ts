@@ -3,7 +3,7 @@
 // crash is given all the same.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { HardState, LogRole } from '../../cluster/log/types.ts';
+import type { HardState, LogRole } from '../../cluster/protocol/log.ts';
 import type { Report } from './oracle.ts';
 
 export interface ElectionOracle {

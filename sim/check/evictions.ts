@@ -2,7 +2,7 @@
 // of its controller a disruption budget loses no more healthy pods to evictions than the first one allowed.
 
 import { resources } from '../../cluster/objects/objects.ts';
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';

@@ -3,7 +3,7 @@
 // say is judged in `words.ts`.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { Liveness } from '../../cluster/gossip/types.ts';
+import type { Liveness } from '../../cluster/protocol/gossip.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Note } from '../ports/trace.ts';
 import type { Report } from './oracle.ts';

@@ -6,7 +6,7 @@ import { assert } from '../../cluster/assert.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { eachTime } from '../../cluster/ports.ts';
 import type { OncePort } from '../../cluster/ports.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';

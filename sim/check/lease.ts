@@ -5,7 +5,7 @@
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { LogMessage } from '../../cluster/log/types.ts';
+import type { LogMessage } from '../../cluster/protocol/log.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import { logNumbers, logTypes } from './frames.ts';
 import type { Report } from './oracle.ts';

@@ -4,7 +4,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
-import type { Entry, LogRecovery } from '../../cluster/log/types.ts';
+import type { Entry, LogRecovery } from '../../cluster/protocol/log.ts';
 import type { StoredLog } from '../../cluster/log/stored.ts';
 import { sameEntry } from '../ports/once.ts';
 import type { Report } from './oracle.ts';

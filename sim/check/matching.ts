@@ -5,7 +5,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { LogRecovery } from '../../cluster/log/types.ts';
+import type { LogRecovery } from '../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
 import { logNumbers, logTypes } from './frames.ts';
 import type { DiskView, LogOracle } from './log.ts';

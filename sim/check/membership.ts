@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { Entry, LogMember, LogMessage, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogMessage, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
 import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
 import type { Report } from './oracle.ts';

@@ -4,7 +4,7 @@
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { Entry, LogMember } from '../../cluster/log/types.ts';
+import type { Entry, LogMember } from '../../cluster/protocol/log.ts';
 import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
 import type { DiskView } from './log.ts';
 import type { Report } from './oracle.ts';

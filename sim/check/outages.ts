@@ -4,12 +4,12 @@
 // Source: Kubernetes, "Nodes: Rate limits on eviction", "Specifying a Disruption Budget: Unhealthy Pod
 // Eviction Policy". Judged from the committed history.
 
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { get, list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Change } from '../../cluster/state/types.ts';

@@ -7,7 +7,7 @@ import { endOf } from '../../cluster/objects/job.ts';
 import type { Job } from '../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../cluster/objects/objects.ts';
 import type { KubeEvent, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
-import { resourceByKind } from '../../cluster/api/resources/index.ts';
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
 import { objectKey, resourceName, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { get } from '../../cluster/state/query.ts';

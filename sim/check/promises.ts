@@ -5,7 +5,7 @@
 // What always holds: a promise of a term that its giver has left behind on disk binds nobody any more.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { LogMessage } from '../../cluster/log/types.ts';
+import type { LogMessage } from '../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
 import type { MarkName } from '../marks/names.ts';
 import { logNumbers, logTypes } from './frames.ts';

@@ -7,7 +7,7 @@
 // in, so that silence, and what strangers say, binds nobody.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { GossipMessage } from '../../cluster/gossip/types.ts';
+import type { GossipMessage } from '../../cluster/protocol/gossip.ts';
 import { isRefusal } from '../../cluster/wire.ts';
 import type { Report } from './oracle.ts';
 import type { ReadMessage } from './words.ts';

@@ -6,7 +6,7 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { Container, Node, Pod, ResourceList } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId } from '../../cluster/ids.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { get, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Applied, Change, Command } from '../../cluster/state/types.ts';

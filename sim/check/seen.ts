@@ -4,7 +4,7 @@
 
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import type { Command } from '../../cluster/state/types.ts';
 import type { History } from './history.ts';
 

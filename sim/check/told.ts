@@ -5,7 +5,7 @@
 //
 // What always holds: who replaces an object has seen it as it was, so moments before that don't count.
 
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { controllerOf, keyOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type {

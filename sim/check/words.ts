@@ -5,7 +5,7 @@
 // has it: a higher incarnation overrides; within one, alive < suspect < dead.
 
 import type { PeerId } from '../../cluster/ids.ts';
-import type { Beat, Liveness, Rumour } from '../../cluster/gossip/types.ts';
+import type { Beat, Liveness, Rumour } from '../../cluster/protocol/gossip.ts';
 import { hashText } from '../../cluster/random.ts';
 import { decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import type { Report } from './oracle.ts';

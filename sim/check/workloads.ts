@@ -2,7 +2,7 @@
 // replicas are spread, what may be believed of a status. Together, for they share what they remember.
 // What always holds: each looks at every committed command once, in the order of the log.
 
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Applied, Command } from '../../cluster/state/types.ts';
 import type { History } from './history.ts';

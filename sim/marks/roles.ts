@@ -2,7 +2,7 @@
 
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { LogRecovery, LogRole } from '../../cluster/log/types.ts';
+import type { LogRecovery, LogRole } from '../../cluster/protocol/log.ts';
 import type { MarkName } from './names.ts';
 
 export interface RoleMarks {

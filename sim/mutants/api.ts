@@ -7,7 +7,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'compare-then-write', area: 'api', oracle: 'compare-and-swap',
     what: 'an update compares revisions when it is read and writes later: two steps, with others between',
     edits: [{
-      file: 'cluster/api/write.ts',
+      file: 'cluster/api/write/write.ts',
       find: "const op: Op = { op: 'update', key, object: stored, expect: expectSame(old) };",
       replace: "const op: Op = { op: 'update', key, object: stored };",
     }],
@@ -17,7 +17,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'status-overwrites-spec', area: 'api', oracle: 'status-keeps-spec',
     what: 'an update of the status takes over the spec that its writer had seen',
     edits: [{
-      file: 'cluster/api/update.ts', find: 'const prepared = below ? prepareBelow(filled, old, by)',
+      file: 'cluster/api/verbs/update.ts', find: 'const prepared = below ? prepareBelow(filled, old, by)',
       replace: 'const prepared = below ? filled',
     }],
   },
@@ -25,7 +25,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'generation-stands-still', area: 'api', oracle: 'generation-counts',
     what: 'an object\'s generation does not count the changes of its spec',
     edits: [{
-      file: 'cluster/api/metadata.ts', find: 'generation: (old.metadata.generation ?? 0) + 1 }',
+      file: 'cluster/api/write/metadata.ts', find: 'generation: (old.metadata.generation ?? 0) + 1 }',
       replace: 'generation: old.metadata.generation ?? 0 }',
     }],
     draw: { chaosOnly: true },
@@ -34,7 +34,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'disruption-given-twice', area: 'api', oracle: 'evicts-within-budget',
     what: 'an eviction takes a disruption from its budget as it was read, whatever was taken since',
     edits: [{
-      file: 'cluster/api/eviction.ts',
+      file: 'cluster/api/verbs/eviction.ts',
       find: 'updateOp(resources.podDisruptionBudgets, budget, withoutOne(budget, name, nowWallMs))',
       replace: '{ ...updateOp(resources.podDisruptionBudgets, budget, withoutOne(budget, name, nowWallMs)), '
         + 'expect: {} }',
@@ -54,7 +54,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'deletes-another', area: 'api', oracle: 'compare-and-swap',
     what: 'a deletion of one version of an object deletes whatever is there',
     edits: [{
-      file: 'cluster/api/remove.ts',
+      file: 'cluster/api/verbs/remove.ts',
       find: "return differs('ResourceVersion', options.resourceVersion, metadata.resourceVersion);",
       replace: 'return null;',
     }],
@@ -64,7 +64,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'leaves-unseen', area: 'api', oracle: 'watch-is-history',
     what: 'a watch with a selector is not told of what no longer matches',
     edits: [{
-      file: 'cluster/api/watching.ts', find: "  if (!before) return '';",
+      file: 'cluster/api/verbs/watching.ts', find: "  if (!before) return '';",
       replace: "  if (!before || type !== 'DELETED') return '';",
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
@@ -73,7 +73,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'pages-drift', area: 'api', oracle: 'watch-is-history',
     what: 'each page of a list shows what is there when it is asked for',
     edits: [{
-      file: 'cluster/api/read.ts', find: 'of since) {', replace: 'of since.slice(0, 0)) {',
+      file: 'cluster/api/verbs/read.ts', find: 'of since) {', replace: 'of since.slice(0, 0)) {',
     }],
     draw: { classes: ['crash', 'links'], chaosOnly: true },
   },
@@ -128,7 +128,7 @@ export const apiMutants: readonly Mutant[] = [
     name: 'force-is-no-number', area: 'api', oracle: 'goes-as-asked',
     what: 'a grace of 0 is taken for none given: who forces a pod away waits for it',
     edits: [{
-      file: 'cluster/api/deletion.ts', find: 'how.graceSeconds ??', replace: 'how.graceSeconds ||',
+      file: 'cluster/api/verbs/deletion.ts', find: 'how.graceSeconds ??', replace: 'how.graceSeconds ||',
     }],
     draw: { classes: ['links', 'crash'], chaosOnly: true },
   },

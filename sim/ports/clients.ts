@@ -3,8 +3,8 @@
 // first: answered, ended, or broken because the peer is gone; what a peer says on one request arrives in
 // order.
 
-import { wholeBody } from '../../cluster/api/request.ts';
-import type { ApiRequest, ApiResponse } from '../../cluster/api/request.ts';
+import { wholeBody } from '../../cluster/protocol/request.ts';
+import type { ApiRequest, ApiResponse } from '../../cluster/protocol/request.ts';
 import { requestId } from '../../cluster/ids.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import type { FlowEnd, FlowInput } from '../../cluster/flow.ts';

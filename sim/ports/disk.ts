@@ -5,7 +5,7 @@
 
 import { assert } from '../../cluster/assert.ts';
 import type { Index } from '../../cluster/ids.ts';
-import type { Entry, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import {
   compactStored, emptyStoredLog, recoverStored, replaceStored, storeEntry, truncateStored,
 } from '../../cluster/log/stored.ts';

@@ -10,7 +10,7 @@
 // applies for itself. A state must not lead to those that followed upon it, for the first one, an empty one,
 // is never given up.
 
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import type { OncePort } from '../../cluster/ports.ts';
 import { joined } from '../../cluster/state/snapshot.ts';
 

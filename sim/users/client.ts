@@ -3,7 +3,7 @@
 // fate.
 
 import type { KubeObject, Status } from '../../cluster/objects/types.ts';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import type { Random } from '../../cluster/random.ts';
 import type { MarkName } from '../marks.ts';
 import { notTaken } from '../ports/clients.ts';

@@ -10,7 +10,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { versionInfo } from '../../cluster/api/version.ts';
+import { versionInfo } from '../../cluster/api/model/version.ts';
 import { startCluster } from '../e2e/cluster.ts';
 import type { Cluster, TestPeer } from '../e2e/cluster.ts';
 import { citations } from './cited.ts';

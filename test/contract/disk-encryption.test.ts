@@ -12,7 +12,7 @@ import { crc32, gunzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskRecovery } from '../../cluster/ports.ts';
 import { openDisk } from '../../runtime/ports/disk.ts';
 import type { Disk } from '../../runtime/ports/disk.ts';

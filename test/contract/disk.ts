@@ -3,7 +3,7 @@
 
 import * as assert from 'uvu/assert';
 import { index, peerId, term } from '../../cluster/ids.ts';
-import type { Entry, LogRecovery, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, LogRecovery, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskPort, DiskRecovery } from '../../cluster/ports.ts';
 
 export interface OpenedDisk { readonly port: DiskPort; readonly recovery: DiskRecovery }

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { clusterTests, figure, until } from './cluster.ts';
 import type { Cluster, TestPeer } from './cluster.ts';
 import { deployment, helloImage, paths, readyPods } from './workloads.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import {
   accepted, calmPlan, configMap, configMapsPath, createScene, deployment, deploymentsPath,
 } from './world.ts';

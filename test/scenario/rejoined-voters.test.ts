@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { index, peerId, term } from '../../cluster/ids.ts';
 import { createLog, describe, emptyRecovery, step } from '../../cluster/log/log.ts';
 import type { Log } from '../../cluster/log/log.ts';
-import type { Entry, LogEffect, LogMember } from '../../cluster/log/types.ts';
+import type { Entry, LogEffect, LogMember } from '../../cluster/protocol/log.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { encodeMembers } from '../../cluster/wire.ts';
 

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { revision, term } from '../../cluster/ids.ts';

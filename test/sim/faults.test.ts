@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { peerId } from '../../cluster/ids.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { encodeCommand } from '../../cluster/wire.ts';

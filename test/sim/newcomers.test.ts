@@ -10,7 +10,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { emptyStoredLog, storeEntry } from '../../cluster/log/stored.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { Entry, LogMember } from '../../cluster/log/types.ts';
+import type { Entry, LogMember } from '../../cluster/protocol/log.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';

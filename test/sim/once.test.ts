@@ -5,7 +5,7 @@ import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { contentsOf, createState } from '../../cluster/state/state.ts';
 import { drawPlan } from '../../sim/faults.ts';
 import { createOnce } from '../../sim/ports/once.ts';

@@ -8,7 +8,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import { emptyStoredLog, storeEntry } from '../../cluster/log/stored.ts';
 import type { StoredLog } from '../../cluster/log/stored.ts';
-import type { Entry, LogMember, LogMessage } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogMessage } from '../../cluster/protocol/log.ts';
 import { decodeMessage, encodeMembers, encodeMessage } from '../../cluster/wire.ts';
 import { createChecker } from '../../sim/check/checker.ts';
 import { createFollowingOracle } from '../../sim/check/following.ts';

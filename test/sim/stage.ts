@@ -8,7 +8,7 @@ import type { ObjectKey, PeerId, Term } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import { emptyStoredLog, storeEntry } from '../../cluster/log/stored.ts';
 import type { StoredLog } from '../../cluster/log/stored.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Beat, Liveness, Rumour } from '../../cluster/gossip/types.ts';
+import type { Beat, Liveness, Rumour } from '../../cluster/protocol/gossip.ts';
 import { index } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { emptyRecovery } from '../../cluster/log/log.ts';

@@ -4,7 +4,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Beat, GossipMessage, Liveness, Rumour } from '../../cluster/gossip/types.ts';
+import type { Beat, GossipMessage, Liveness, Rumour } from '../../cluster/protocol/gossip.ts';
 import { index, revision, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';

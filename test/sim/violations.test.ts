@@ -7,7 +7,7 @@ import { newborn, ownerReference, resources } from '../../cluster/objects/object
 import type { KubeObject, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
 import { index, objectKey, term } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
-import type { Entry, LogMember, LogMessage } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogMessage } from '../../cluster/protocol/log.ts';
 import { nobody } from '../../cluster/state/concerns.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';

@@ -19,7 +19,7 @@ import { attributesOf } from '../../cluster/api/access/attributes.ts';
 import { authorize } from '../../cluster/api/access/authorize.ts';
 import { flowOf } from '../../cluster/api/access/flows.ts';
 import { newborn, resources } from '../../cluster/objects/objects.ts';
-import type { ApiRequest, ApiResponse, UserInfo } from '../../cluster/api/request.ts';
+import type { ApiRequest, ApiResponse, UserInfo } from '../../cluster/protocol/request.ts';
 import type { KubeObject, Role } from '../../cluster/objects/types.ts';
 import { objectKey, requestId } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { admitOwn, controllerUser } from '../../cluster/api/admission/own.ts';
 import { newborn } from '../../cluster/objects/objects.ts';
 import { pod as podResource } from '../../cluster/api/resources/pod.ts';
-import { isProblem } from '../../cluster/api/status.ts';
+import { isProblem } from '../../cluster/protocol/status.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { createApiWorld, startWallMs } from './api-world.ts';
 import type { ApiWorld } from './api-world.ts';

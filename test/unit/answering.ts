@@ -9,7 +9,7 @@
 //                                with `fail=TEXT` it says so, with `drop=FIELD` of the metadata it lacks
 
 import { parse } from 'yaml';
-import type { Callout } from '../../cluster/api/callout/call.ts';
+import type { Callout } from '../../cluster/protocol/call.ts';
 import type { OutboundFailure, OutboundResult } from '../../cluster/ports.ts';
 import type { TranscriptCommand } from '../transcript.ts';
 

@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
-import type { ApiResponse } from '../../cluster/api/request.ts';
+import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { digestOf } from '../../cluster/state/digest.ts';

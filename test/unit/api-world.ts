@@ -3,15 +3,15 @@
 
 import { newThinking } from '../../actors/core/callouts.ts';
 import type { Thinking } from '../../actors/core/callouts.ts';
-import { isWanted } from '../../cluster/api/callout/call.ts';
-import type { Callout } from '../../cluster/api/callout/call.ts';
-import type { Problem } from '../../cluster/api/status.ts';
+import { isWanted } from '../../cluster/protocol/call.ts';
+import type { Callout } from '../../cluster/protocol/call.ts';
+import type { Problem } from '../../cluster/protocol/status.ts';
 import { freshness, handle } from '../../cluster/api/handle.ts';
-import { wholeBody } from '../../cluster/api/request.ts';
+import { wholeBody } from '../../cluster/protocol/request.ts';
 import type {
   ApiContext, ApiRequest, ApiResponse, ApiResult, LogsRequest, ProxyRequest, StreamsRequest, UserInfo,
   WatchRequest,
-} from '../../cluster/api/request.ts';
+} from '../../cluster/protocol/request.ts';
 import { index, objectKey, peerId, requestId, resourceName, revision } from '../../cluster/ids.ts';
 import type { OutboundResult } from '../../cluster/ports.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';

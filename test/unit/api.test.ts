@@ -20,7 +20,7 @@ import { parse, stringify } from 'yaml';
 import { pathText } from '../../cluster/api/apply/elements.ts';
 import { pathsOf } from '../../cluster/api/apply/fields.ts';
 import type { Managed } from '../../cluster/api/apply/managers.ts';
-import type { ApiResponse, LogsRequest, ProxyRequest, StreamsRequest } from '../../cluster/api/request.ts';
+import type { ApiResponse, LogsRequest, ProxyRequest, StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { NodeUsage } from '../../cluster/usage.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';

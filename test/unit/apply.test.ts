@@ -16,9 +16,9 @@ import {
 import type { Managed } from '../../cluster/api/apply/managers.ts';
 import { merge, remove, withNamedFields } from '../../cluster/api/apply/merge.ts';
 import { ownedPart } from '../../cluster/api/apply/shape.ts';
-import type { Json } from '../../cluster/api/body.ts';
+import type { Json } from '../../cluster/api/decoding/body.ts';
 import { schemaOf } from '../../cluster/api/kinds/schema.ts';
-import type { Schema } from '../../cluster/api/resource.ts';
+import type { Schema } from '../../cluster/api/model/resource.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';

@@ -4,8 +4,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isObject } from '../../cluster/api/body.ts';
-import type { Json, JsonObject } from '../../cluster/api/body.ts';
+import { isObject } from '../../cluster/api/decoding/body.ts';
+import type { Json, JsonObject } from '../../cluster/api/decoding/body.ts';
 import type { JsonSchema } from '../../cluster/api/custom/definition.ts';
 import { embeddedCauses, listCauses } from '../../cluster/api/custom/embedded.ts';
 import { parsePath, resultsOf } from '../../cluster/api/custom/jsonpath.ts';

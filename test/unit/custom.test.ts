@@ -8,7 +8,7 @@ import { definitionController } from '../../actors/leader/controllers/definition
 import { garbageController } from '../../actors/leader/controllers/garbage.ts';
 import { namespaceController } from '../../actors/leader/controllers/namespace.ts';
 import type { CustomResourceDefinition } from '../../cluster/api/custom/definition.ts';
-import { definitions, registryOf } from '../../cluster/api/registry.ts';
+import { definitions, registryOf } from '../../cluster/api/routing/registry.ts';
 import { resourceName } from '../../cluster/ids.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { list } from '../../cluster/state/query.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { handle } from '../../cluster/api/handle.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Pod } from '../../cluster/objects/types.ts';

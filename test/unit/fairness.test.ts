@@ -6,7 +6,7 @@ import { createFairness, place } from '../../actors/serving/fairness.ts';
 import type { Fairness, Placed } from '../../actors/serving/fairness.ts';
 import type { Core } from '../../actors/core/core.ts';
 import type { PriorityLevel } from '../../cluster/api/access/flows.ts';
-import type { ApiRequest } from '../../cluster/api/request.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import { requestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { createSlicing } from '../../actors/serving/slicing.ts';

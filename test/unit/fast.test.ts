@@ -7,12 +7,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
-import { parseBody } from '../../cluster/api/body.ts';
+import { parseBody } from '../../cluster/api/decoding/body.ts';
 import { forget, jsonOf, jsonOnce, keptBytes } from '../../cluster/objects/encoded.ts';
 import { handle } from '../../cluster/api/handle.ts';
 import { createOp } from '../../cluster/objects/objects.ts';
-import type { ApiContext, ApiRequest, ApiResult } from '../../cluster/api/request.ts';
-import { isProblem } from '../../cluster/api/status.ts';
+import type { ApiContext, ApiRequest, ApiResult } from '../../cluster/protocol/request.ts';
+import { isProblem } from '../../cluster/protocol/status.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { createSnapshots } from '../../actors/replication/snapshots.ts';
 import type { Snapshot } from '../../actors/replication/snapshots.ts';

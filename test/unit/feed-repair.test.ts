@@ -8,11 +8,11 @@ import { createRepair, repairStep } from '../../cluster/gossip/repair.ts';
 import type { Repair } from '../../cluster/gossip/repair.ts';
 import type {
   FeedBatch, LogView, PublisherEffect, ReceiverEffect, RepairEffect, RepairEvent, RepairMessage, RepairView,
-} from '../../cluster/gossip/types.ts';
+} from '../../cluster/protocol/gossip.ts';
 import { index, peerId, term } from '../../cluster/ids.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { Entry, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { decodeMessage, encodeMessage } from '../../cluster/wire.ts';
 

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import type { Core } from '../../actors/core/core.ts';
 import { createFlows } from '../../actors/serving/flows.ts';
 import type { FlowMessage, Flows } from '../../actors/serving/flows.ts';
-import type { ApiResponse, StreamsRequest } from '../../cluster/api/request.ts';
+import type { ApiResponse, StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { FlowEnd, FlowTarget } from '../../cluster/flow.ts';
 import { nodeName, objectKey, peerId, requestId, resourceName } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';

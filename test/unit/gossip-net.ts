@@ -5,7 +5,7 @@ import { createMembership, livenessOf, step } from '../../cluster/gossip/members
 import type { Membership } from '../../cluster/gossip/membership.ts';
 import type {
   Beat, GossipEffect, GossipEvent, GossipMessage, GossipTimer,
-} from '../../cluster/gossip/types.ts';
+} from '../../cluster/protocol/gossip.ts';
 import { index, peerId } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';

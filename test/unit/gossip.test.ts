@@ -6,7 +6,7 @@ import { createMembership, heldBy, livenessOf, liveMembers, step } from '../../c
 import type { Membership } from '../../cluster/gossip/membership.ts';
 import type {
   Beat, GossipEffect, GossipMessage, GossipTimer, Liveness, Rumour,
-} from '../../cluster/gossip/types.ts';
+} from '../../cluster/protocol/gossip.ts';
 import { index, peerId } from '../../cluster/ids.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { transcripts } from '../transcript.ts';

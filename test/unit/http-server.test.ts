@@ -10,7 +10,7 @@ import * as x509 from '@peculiar/x509';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
-import type { ApiRequest } from '../../cluster/api/request.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import { createAuthority, issueClient, issueServing } from '../../runtime/http/certificates.ts';
 import type { KeyPair } from '../../runtime/http/certificates.ts';
 import { serveClients } from './serving-bench.ts';

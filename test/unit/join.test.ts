@@ -10,7 +10,7 @@ import {
 } from '../../cluster/join.ts';
 import type { Door, DoorEffect, DoorEvent, Joiner, JoinerEffect, JoinToken } from '../../cluster/join.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { decodeMessage, encodeMessage } from '../../cluster/wire.ts';

@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert';
 import { flat, schemaOf } from '../../cluster/api/kinds/schema.ts';
 import { definitionName, definitionNames, definitionOf } from '../../cluster/api/kinds/table.ts';
 import type { Definition, Field, FieldType } from '../../cluster/api/kinds/table.ts';
-import type { Schema } from '../../cluster/api/resource.ts';
-import { resourceTable } from '../../cluster/api/resources/index.ts';
+import type { Schema } from '../../cluster/api/model/resource.ts';
+import { resourceTable } from '../../cluster/api/routing/builtin.ts';
 
 const all: readonly Definition[] = definitionNames().map((name) => {
   const definition = definitionOf(name);

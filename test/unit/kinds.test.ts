@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseAllDocuments } from 'yaml';
-import { resourceByKind } from '../../cluster/api/resources/index.ts';
-import type { Resource } from '../../cluster/api/resource.ts';
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
+import type { Resource } from '../../cluster/api/model/resource.ts';
 import { createApiWorld, sent } from './api-world.ts';
 import type { ApiWorld, OpenWatch } from './api-world.ts';
 

@@ -3,7 +3,7 @@
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { createOp, keyOf, newborn, updateOp } from '../../cluster/objects/objects.ts';
 import { resources } from '../../cluster/objects/objects.ts';
-import { resourceByKind } from '../../cluster/api/resources/index.ts';
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import type { Condition, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, resourceName } from '../../cluster/ids.ts';

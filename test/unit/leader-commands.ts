@@ -4,7 +4,7 @@
 import { handle } from '../../cluster/api/handle.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { Condition, KubeEvent, KubeObject, Status } from '../../cluster/objects/types.ts';
-import type { Liveness } from '../../cluster/gossip/types.ts';
+import type { Liveness } from '../../cluster/protocol/gossip.ts';
 import { requestId } from '../../cluster/ids.ts';
 import type { OutboundFailure } from '../../cluster/ports.ts';
 import { get, list } from '../../cluster/state/query.ts';

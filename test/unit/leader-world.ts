@@ -6,18 +6,18 @@ import { defaultLevels, defaultSchemas } from '../../cluster/api/access/flowdefa
 import {
   defaultClusterRoleBindings, defaultClusterRoles, defaultRoleBindings, defaultRoles,
 } from '../../cluster/api/access/roles.ts';
-import type { PodDisruptionBudget } from '../../cluster/api/budget.ts';
+import type { PodDisruptionBudget } from '../../cluster/api/verbs/budget.ts';
 import { conditionOf, isReady } from '../../cluster/objects/conditions.ts';
 import { keyOf, newborn, resources, updateOp } from '../../cluster/objects/objects.ts';
 import { systemPriorityClasses } from '../../cluster/api/resources/classes.ts';
-import { resourceByKind, resourceTable } from '../../cluster/api/resources/index.ts';
-import type { Resource } from '../../cluster/api/resource.ts';
+import { resourceByKind, resourceTable } from '../../cluster/api/routing/builtin.ts';
+import type { Resource } from '../../cluster/api/model/resource.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import type { Deployment, KubeEvent, KubeObject, Node, Pod, ReplicaSet } from '../../cluster/objects/types.ts';
-import type { Beat, Liveness } from '../../cluster/gossip/types.ts';
+import type { Beat, Liveness } from '../../cluster/protocol/gossip.ts';
 import { index, nodeName, objectKey, peerId, resourceName, term as asTerm } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId, ResourceName, Term } from '../../cluster/ids.ts';
-import type { Callout } from '../../cluster/api/callout/call.ts';
+import type { Callout } from '../../cluster/protocol/call.ts';
 import type { OutboundResult, Route } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
@@ -27,7 +27,7 @@ import type { State } from '../../cluster/state/state.ts';
 import type { Change, Op } from '../../cluster/state/types.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
 import { isEnded } from '../../cluster/objects/pod-state.ts';
-import { deletion } from '../../cluster/api/deletion.ts';
+import { deletion } from '../../cluster/api/verbs/deletion.ts';
 import type { PeerServices, SubmitOutcome } from '../../actors/services.ts';
 import { localServices } from '../../actors/leader/controllers/apiservices.ts';
 import { createLeaderActors } from '../../actors/leader/leader.ts';

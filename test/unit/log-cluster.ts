@@ -15,7 +15,7 @@ import {
 import type { StoredLog } from '../../cluster/log/stored.ts';
 import type {
   Entry, LogEffect, LogEvent, LogMember, LogMessage, LogRecovery, LogTimer, SnapshotMeta,
-} from '../../cluster/log/types.ts';
+} from '../../cluster/protocol/log.ts';
 import { quorum } from '../../cluster/log/voters.ts';
 import { createRandom, hash32, hashText } from '../../cluster/random.ts';
 

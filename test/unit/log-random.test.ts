@@ -10,7 +10,7 @@ import { index as toIndex, peerId, term as toTerm } from '../../cluster/ids.ts';
 import type { Index, PeerId } from '../../cluster/ids.ts';
 import { metaAt } from '../../cluster/log/log.ts';
 import { lastConfig } from '../../cluster/log/members.ts';
-import type { Entry, LogMember, LogMessage } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, LogMessage } from '../../cluster/protocol/log.ts';
 import { nextChange } from '../../cluster/log/voters.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';

@@ -26,7 +26,7 @@ import type { Index, PeerId } from '../../cluster/ids.ts';
 import { createLog, bootstrapRecovery, describe, metaAt, step } from '../../cluster/log/log.ts';
 import { lastConfig } from '../../cluster/log/members.ts';
 import type { Log } from '../../cluster/log/log.ts';
-import type { Entry, LogEffect, LogEvent, LogMember, LogMessage } from '../../cluster/log/types.ts';
+import type { Entry, LogEffect, LogEvent, LogMember, LogMessage } from '../../cluster/protocol/log.ts';
 import { failuresSurvived, nextChange, quorum, votersFor } from '../../cluster/log/voters.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { limits } from '../../cluster/limits.ts';

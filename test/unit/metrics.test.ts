@@ -3,9 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { attributesOf } from '../../cluster/api/access/attributes.ts';
-import { parseQuery } from '../../cluster/api/query.ts';
-import type { Query } from '../../cluster/api/query.ts';
-import type { ApiRequest } from '../../cluster/api/request.ts';
+import { parseQuery } from '../../cluster/api/model/query.ts';
+import type { Query } from '../../cluster/api/model/query.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import { requestId } from '../../cluster/ids.ts';
 import { metricsText } from '../../cluster/metrics.ts';
 import { createState } from '../../cluster/state/state.ts';

@@ -10,7 +10,7 @@ import { isPatchRefusal, jsonPatch } from '../../cluster/api/patch/json.ts';
 import type { PatchRefusal } from '../../cluster/api/patch/json.ts';
 import { mergePatch } from '../../cluster/api/patch/merge.ts';
 import { strategicPatch } from '../../cluster/api/patch/strategic.ts';
-import { resourceTable } from '../../cluster/api/resources/index.ts';
+import { resourceTable } from '../../cluster/api/routing/builtin.ts';
 import { limits } from '../../cluster/limits.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';

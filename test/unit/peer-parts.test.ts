@@ -11,7 +11,7 @@ import { createRuntimeCalls } from '../../actors/agents/runtime.ts';
 import { createLogStreams } from '../../actors/serving/streams.ts';
 import type { RuntimeResult, SubmitOutcome } from '../../actors/services.ts';
 import { index, objectKey, peerId, resourceName, revision } from '../../cluster/ids.ts';
-import type { LogsRequest } from '../../cluster/api/request.ts';
+import type { LogsRequest } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import type { RuntimeCall } from '../../cluster/ports.ts';

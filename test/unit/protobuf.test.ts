@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { stringify } from 'yaml';
-import { isProtobufRefusal, readProtobuf } from '../../cluster/api/protobuf/read.ts';
+import { isProtobufRefusal, readProtobuf } from '../../cluster/api/decoding/protobuf/read.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';

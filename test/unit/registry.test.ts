@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { builtIn, createRegistry, registryOf } from '../../cluster/api/registry.ts';
+import { builtIn, createRegistry, registryOf } from '../../cluster/api/routing/registry.ts';
 import { kind } from '../../cluster/api/resources/kind.ts';
 import { createState } from '../../cluster/state/state.ts';
 

@@ -1,7 +1,7 @@
 // Where tests of the HTTP server meet it: over real sockets, with a CA, an administrator and all events kept.
 
 import 'reflect-metadata'; // x509 asks for it
-import type { ApiRequest } from '../../cluster/api/request.ts';
+import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import { createAuthority, issueClient, issueServing } from '../../runtime/http/certificates.ts';
 import type { KeyPair } from '../../runtime/http/certificates.ts';

@@ -10,7 +10,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { authorityName, peerSecrets } from '../../cluster/api/access/authority.ts';
 import { createOp, newborn, resources } from '../../cluster/objects/objects.ts';
-import type { UserInfo } from '../../cluster/api/request.ts';
+import type { UserInfo } from '../../cluster/protocol/request.ts';
 import type { CertificateSigningRequest, KubeObject } from '../../cluster/objects/types.ts';
 import { limits } from '../../cluster/limits.ts';
 import { list } from '../../cluster/state/query.ts';

@@ -6,7 +6,7 @@ import { request as requestHttps } from 'node:https';
 import { gunzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Slices } from '../../cluster/api/request.ts';
+import type { Slices } from '../../cluster/protocol/request.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from '../../runtime/http/exchange.ts';

@@ -10,7 +10,7 @@ import { controllerOf } from '../../cluster/objects/objects.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import type { KubeObject, Pod, Service, ServicePort } from '../../cluster/objects/types.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { digestOf, fullDigest } from '../../cluster/state/digest.ts';
 import {

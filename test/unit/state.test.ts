@@ -8,7 +8,7 @@ import { index, objectKey, peerId, resourceName, revision, term } from '../../cl
 import type { ObjectKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Entry } from '../../cluster/log/types.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { digestOf, fullDigest } from '../../cluster/state/digest.ts';
 import { dependents, get, list, objectsInNamespace, podsOnNode } from '../../cluster/state/query.ts';

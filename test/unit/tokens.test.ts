@@ -19,8 +19,8 @@ import {
 } from '../../cluster/api/access/keys.ts';
 import type { TokenKeys } from '../../cluster/api/access/keys.ts';
 import { createOp, newborn } from '../../cluster/objects/objects.ts';
-import { resourceByKind } from '../../cluster/api/resources/index.ts';
-import { isProblem } from '../../cluster/api/status.ts';
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
+import { isProblem } from '../../cluster/protocol/status.ts';
 import { limits } from '../../cluster/limits.ts';
 import { get } from '../../cluster/state/query.ts';
 import { transcripts } from '../transcript.ts';

@@ -3,12 +3,12 @@
 import { Packr } from 'msgpackr';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StreamsRequest } from '../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Beat, FeedBatch } from '../../cluster/gossip/types.ts';
+import type { Beat, FeedBatch } from '../../cluster/protocol/gossip.ts';
 import { index, nodeName, objectKey, peerId, resourceName, revision, term, uid } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { Entry, LogMember, SnapshotMeta } from '../../cluster/log/types.ts';
+import type { Entry, LogMember, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import { createRandom } from '../../cluster/random.ts';
 import type { Command } from '../../cluster/state/types.ts';

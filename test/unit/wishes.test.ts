@@ -8,7 +8,7 @@ import { granted, obstacle } from '../../actors/membership/wishes.ts';
 import type { Wish } from '../../actors/membership/wishes.ts';
 import { index, peerId } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
-import type { LogMember } from '../../cluster/log/types.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
 
 const member = (name: string, voter = true, address = `${name}:1`): LogMember =>
   ({ id: peerId(`id-${name}`), name, addresses: [address], voter });

@@ -5,12 +5,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { canonicalText } from '../../cluster/canonical.ts';
-import { isObject } from '../../cluster/api/body.ts';
-import type { Json } from '../../cluster/api/body.ts';
-import { conform } from '../../cluster/api/decode.ts';
+import { isObject } from '../../cluster/api/decoding/body.ts';
+import type { Json } from '../../cluster/api/decoding/body.ts';
+import { conform } from '../../cluster/api/decoding/decode.ts';
 import { schemaOfKind } from '../../cluster/api/kinds/schema.ts';
-import { isProtobufRefusal, readProtobuf } from '../../cluster/api/protobuf/read.ts';
-import { isProblem } from '../../cluster/api/status.ts';
+import { isProtobufRefusal, readProtobuf } from '../../cluster/api/decoding/protobuf/read.ts';
+import { isProblem } from '../../cluster/protocol/status.ts';
 import type { TableSource } from './packages.ts';
 
 export interface SampleReport { readonly compared: number; readonly wrong: readonly string[] }

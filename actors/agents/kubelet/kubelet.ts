@@ -9,7 +9,7 @@
 import { objectKey } from '../../../cluster/ids.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { ConfigMap, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
 import type { FlowTarget } from '../../../cluster/flow.ts';

@@ -1,7 +1,7 @@
 // What a flow of exec, attach or port-forward leads to on this peer: the container of that name that runs
 // now, or the sandbox that holds the pod's addresses.
 
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { FlowTarget } from '../../../cluster/flow.ts';
 import type { PodContext } from './context.ts';
 

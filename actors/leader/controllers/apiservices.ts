@@ -9,11 +9,11 @@
 import { isBuiltIn, priorityOf } from '../../../cluster/api/aggregation/priorities.ts';
 import {
   apiServices, isAggregated, localCondition, managedLabel, registrationGroup,
-} from '../../../cluster/api/aggregation/services.ts';
-import type { ApiService } from '../../../cluster/api/aggregation/services.ts';
+} from '../../../cluster/api/resources/apiservices.ts';
+import type { ApiService } from '../../../cluster/api/resources/apiservices.ts';
 import { createOp, deleteOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
-import { definitions, registryOf } from '../../../cluster/api/registry.ts';
-import type { GroupVersion } from '../../../cluster/api/registry.ts';
+import { definitions, registryOf } from '../../../cluster/api/routing/registry.ts';
+import type { GroupVersion } from '../../../cluster/api/routing/registry.ts';
 import { sameJson } from '../../../cluster/api/resources/validate.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import { splitKey } from '../../../cluster/ids.ts';

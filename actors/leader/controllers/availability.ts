@@ -9,10 +9,10 @@
 import { pathOfVersion, questionTo } from '../../../cluster/api/aggregation/documents.ts';
 import {
   aggregatedIn, apiServices, isAggregated, isAvailable, localCondition,
-} from '../../../cluster/api/aggregation/services.ts';
-import type { Aggregated, ApiService } from '../../../cluster/api/aggregation/services.ts';
-import { answerOf, isWanted } from '../../../cluster/api/callout/call.ts';
-import type { Callout } from '../../../cluster/api/callout/call.ts';
+} from '../../../cluster/api/resources/apiservices.ts';
+import type { Aggregated, ApiService } from '../../../cluster/api/resources/apiservices.ts';
+import { answerOf, isWanted } from '../../../cluster/protocol/call.ts';
+import type { Callout } from '../../../cluster/protocol/call.ts';
 import { failedCall, failureText } from '../../../cluster/api/callout/failure.ts';
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
 import { keyOf, resources, serviceNameLabel, updateOp } from '../../../cluster/objects/objects.ts';

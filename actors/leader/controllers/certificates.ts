@@ -10,7 +10,7 @@ import { authorityIn, authorityKey } from '../../../cluster/api/access/authority
 import { issueCertificate } from '../../../cluster/api/certificates/issue.ts';
 import { parseRequest } from '../../../cluster/api/certificates/request.ts';
 import { accepted, kubeletClientSigner } from '../../../cluster/api/certificates/signers.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { decodeBase64Text, encodeBase64 } from '../../../cluster/api/resources/base64.ts';
 import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';

@@ -5,7 +5,7 @@
 
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
-import { freed } from '../../../cluster/api/deletion.ts';
+import { freed } from '../../../cluster/api/verbs/deletion.ts';
 import { controllerOf, keyOf, ownerReference, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { KubeObject, LabelSelector } from '../../../cluster/objects/types.ts';

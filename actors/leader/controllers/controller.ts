@@ -12,13 +12,13 @@
 // `controllerCommandsInFlightMax` reconciliations of one controller are in flight.
 
 import { cancel, enqueueActions, raise, setup } from 'xstate';
-import { deadlineExceeded } from '../../../cluster/api/status.ts';
+import { deadlineExceeded } from '../../../cluster/protocol/status.ts';
 import { requestId } from '../../../cluster/ids.ts';
 import type { Term } from '../../../cluster/ids.ts';
-import { isWanted } from '../../../cluster/api/callout/call.ts';
-import type { Answers, Callout } from '../../../cluster/api/callout/call.ts';
-import type { ApiContext } from '../../../cluster/api/request.ts';
-import type { Problem } from '../../../cluster/api/status.ts';
+import { isWanted } from '../../../cluster/protocol/call.ts';
+import type { Answers, Callout } from '../../../cluster/protocol/call.ts';
+import type { ApiContext } from '../../../cluster/protocol/request.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { State } from '../../../cluster/state/state.ts';

@@ -5,8 +5,8 @@
 // What always holds: a count is written only if no pod was evicted since the budget was looked at; where it
 // can't be told how many pods there should be, none may be evicted; what is as it should be is not written.
 
-import { withAllowed } from '../../../cluster/api/budget.ts';
-import type { BudgetStatus, PodDisruptionBudget } from '../../../cluster/api/budget.ts';
+import { withAllowed } from '../../../cluster/api/verbs/budget.ts';
+import type { BudgetStatus, PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { formatSelector, matchesSelector } from '../../../cluster/objects/selector.ts';

@@ -7,8 +7,8 @@
 // Deployment count as the Deployment.
 
 import { controllerOf } from '../../../cluster/objects/objects.ts';
-import { registryOf } from '../../../cluster/api/registry.ts';
-import { nameOfResource } from '../../../cluster/api/route.ts';
+import { registryOf } from '../../../cluster/api/routing/registry.ts';
+import { nameOfResource } from '../../../cluster/api/routing/route.ts';
 import type { KubeObject, OwnerReference, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { get } from '../../../cluster/state/query.ts';

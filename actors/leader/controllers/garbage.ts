@@ -7,10 +7,10 @@
 
 import {
   deletion, foregroundFinalizer, orphanFinalizer, withoutFinalizer,
-} from '../../../cluster/api/deletion.ts';
+} from '../../../cluster/api/verbs/deletion.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { registryOf } from '../../../cluster/api/registry.ts';
-import { nameOfResource } from '../../../cluster/api/route.ts';
+import { registryOf } from '../../../cluster/api/routing/registry.ts';
+import { nameOfResource } from '../../../cluster/api/routing/route.ts';
 import type { KubeObject, OwnerReference } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../../cluster/ids.ts';

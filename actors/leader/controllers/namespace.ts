@@ -5,7 +5,7 @@
 // are left their grace. Nothing new can come meanwhile: the state refuses it.
 
 import { withCondition } from '../../../cluster/objects/conditions.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, KubeObject, Namespace } from '../../../cluster/objects/types.ts';

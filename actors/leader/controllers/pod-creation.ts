@@ -2,14 +2,14 @@
 // a refusal. What always holds: two pods of one round never have the same name.
 
 import { admitOwn } from '../../../cluster/api/admission/own.ts';
-import { isWanted, Wanted } from '../../../cluster/api/callout/call.ts';
-import type { Callout } from '../../../cluster/api/callout/call.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { isWanted, Wanted } from '../../../cluster/protocol/call.ts';
+import type { Callout } from '../../../cluster/protocol/call.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { createOp, resources } from '../../../cluster/objects/objects.ts';
-import type { UserInfo } from '../../../cluster/api/request.ts';
+import type { UserInfo } from '../../../cluster/protocol/request.ts';
 import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
-import { isProblem } from '../../../cluster/api/status.ts';
-import type { Problem } from '../../../cluster/api/status.ts';
+import { isProblem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { State } from '../../../cluster/state/state.ts';

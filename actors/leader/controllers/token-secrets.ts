@@ -8,7 +8,7 @@ import { authorityIn, authorityKey } from '../../../cluster/api/access/authority
 import { parseToken, signToken } from '../../../cluster/api/access/jwt.ts';
 import { keyRingOf, tokenKeysKey } from '../../../cluster/api/access/keys.ts';
 import type { KeyRing } from '../../../cluster/api/access/keys.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { decodeBase64Text, encodeBase64 } from '../../../cluster/api/resources/base64.ts';
 import type { KubeObject, Secret } from '../../../cluster/objects/types.ts';

@@ -9,7 +9,7 @@
 import { conditionOf, disrupted } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Node, Pod, Taint, Toleration } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';

@@ -6,7 +6,7 @@
 // keep the old deadline.
 
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
-import type { Beat } from '../../../cluster/gossip/types.ts';
+import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import { updateOp, resources } from '../../../cluster/objects/objects.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Node, Pod, Taint } from '../../../cluster/objects/types.ts';

@@ -7,7 +7,7 @@
 // liveness it already holds. What always holds: no transition writes by itself; it wakes the node's key.
 
 import { setup } from 'xstate';
-import type { Liveness } from '../../../cluster/gossip/types.ts';
+import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
 
 export type NodePhase = 'joining' | 'ready' | 'suspect' | 'unreachable' | 'lost';

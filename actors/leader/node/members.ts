@@ -2,7 +2,7 @@
 // them. What always holds: there is one machine per Node object, it ends with the object, and all end with
 // the term.
 
-import type { Beat, Liveness } from '../../../cluster/gossip/types.ts';
+import type { Beat, Liveness } from '../../../cluster/protocol/gossip.ts';
 import { deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';

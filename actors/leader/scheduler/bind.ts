@@ -2,7 +2,7 @@
 // What always holds: a binding is refused if anything about the pod has changed since it was looked at.
 
 import { disrupted, withCondition } from '../../../cluster/objects/conditions.ts';
-import { deletion } from '../../../cluster/api/deletion.ts';
+import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Pod } from '../../../cluster/objects/types.ts';

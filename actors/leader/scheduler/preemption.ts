@@ -5,7 +5,7 @@
 // those whose PodDisruptionBudget has none to spare. A pod that is bound by a command still under way stays,
 // and one that is on its way out already costs nothing.
 
-import { budgetsOf } from '../../../cluster/api/budget.ts';
+import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';

@@ -2,10 +2,10 @@
 // else is looked at.
 
 import type { State } from '../../state/state.ts';
-import type { Query } from '../query.ts';
-import type { ApiRequest, UserInfo } from '../request.ts';
-import { isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { Query } from '../model/query.ts';
+import type { ApiRequest, UserInfo } from '../../protocol/request.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { attributesOf, isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { authorize, mastersGroup } from './authorize.ts';

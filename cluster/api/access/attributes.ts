@@ -4,8 +4,8 @@
 // there is. The parts of the path are those that `route` sees. Source: apiserver endpoints/request
 // (RequestInfo), "Determine the Request Verb".
 
-import { flag } from '../query.ts';
-import type { Query } from '../query.ts';
+import { flag } from '../model/query.ts';
+import type { Query } from '../model/query.ts';
 import { parseFieldSelector } from '../../objects/selector.ts';
 import { nameError } from '../../objects/names.ts';
 

@@ -5,15 +5,16 @@
 // too long loses its objects and says so.
 
 import { limits } from '../../limits.ts';
-import { isObject, parseBody } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { ApiRequest, ApiResponse, UserInfo } from '../request.ts';
-import { isProblem } from '../status.ts';
+import { parseBody } from '../decoding/body.ts';
+import type { ApiRequest, ApiResponse, UserInfo } from '../../protocol/request.ts';
+import { isProblem } from '../../protocol/status.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import type { AuditLevel, AuditScope, AuditStage } from './auditpolicy.ts';
 import type { Decision } from './authorize.ts';
 import { shownUser } from './tokenreview.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 /** A request that is written down, from its coming to its end. */
 export interface AuditTrail {

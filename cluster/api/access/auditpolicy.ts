@@ -5,7 +5,7 @@
 // written down.
 
 import { nameError } from '../../objects/names.ts';
-import type { UserInfo } from '../request.ts';
+import type { UserInfo } from '../../protocol/request.ts';
 import { invalid, notSupported, required } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
 import { isOfResource } from './attributes.ts';

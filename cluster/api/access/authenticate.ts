@@ -10,12 +10,10 @@
 import { objectKey } from '../../ids.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import { isObject } from '../body.ts';
-import type { Json } from '../body.ts';
 import { resources } from '../../objects/objects.ts';
-import type { UserInfo } from '../request.ts';
-import { problem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { UserInfo } from '../../protocol/request.ts';
+import { problem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { parseTime } from '../../objects/time.ts';
 import type { KubeObject, Secret } from '../../objects/types.ts';
 import { encodeBase64 } from '../resources/base64.ts';
@@ -23,6 +21,8 @@ import { parseToken, recall, verifyToken } from './jwt.ts';
 import type { Claims, UnverifiedToken } from './jwt.ts';
 import { keyRingOf } from './keys.ts';
 import type { KeyRing } from './keys.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 /** Who says so in a token, and whom it is for unless it says otherwise. */
 export const issuer = 'https://kubernetes.default.svc.cluster.local';

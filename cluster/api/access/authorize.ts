@@ -11,7 +11,7 @@ import { objectKey } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { resources } from '../../objects/objects.ts';
-import type { UserInfo } from '../request.ts';
+import type { UserInfo } from '../../protocol/request.ts';
 import type { PolicyRule, Role, RoleBinding, RoleRef, Subject } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';

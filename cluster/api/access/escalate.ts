@@ -5,16 +5,16 @@
 // storages, escalation_check.go, validation/rule.go.
 
 import type { State } from '../../state/state.ts';
-import type { UserInfo } from '../request.ts';
-import type { Resource } from '../resource.ts';
+import type { UserInfo } from '../../protocol/request.ts';
+import type { Resource } from '../model/resource.ts';
 import { rbacGroup } from '../resources/rbac.ts';
 import { sameJson } from '../resources/validate.ts';
-import type { ResourceRoute } from '../route.ts';
-import { badRequest, forbidden, isProblem, notFound } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { badRequest, forbidden, isProblem, notFound } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, PolicyRule, Role, RoleBinding } from '../../objects/types.ts';
 import { authorize, mastersGroup, rulesFor, rulesOf } from './authorize.ts';
 import { listText, missingRules, ruleText } from './rules.ts';
+import type { ResourceRoute } from '../model/writing.ts';
 
 /** Who writes what, and where. */
 interface Granting { readonly route: ResourceRoute; readonly user: UserInfo; readonly state: State }

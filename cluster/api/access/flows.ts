@@ -7,7 +7,7 @@
 import { objectKey, resourceName } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
-import type { UserInfo } from '../request.ts';
+import type { UserInfo } from '../../protocol/request.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes, ResourceAttributes } from './attributes.ts';

@@ -1,9 +1,9 @@
 // What somebody is told who may not do something, in the words of a Kubernetes API server.
 // Source: apiserver endpoints/handlers/responsewriters/errors.go (Forbidden), apimachinery NewForbidden.
 
-import type { UserInfo } from '../request.ts';
-import { forbidden, problem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { UserInfo } from '../../protocol/request.ts';
+import { forbidden, problem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 

@@ -6,9 +6,9 @@
 
 import type { State } from '../../state/state.ts';
 import { nameError } from '../../objects/names.ts';
-import type { ApiRequest, UserInfo } from '../request.ts';
-import { badRequest } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { ApiRequest, UserInfo } from '../../protocol/request.ts';
+import { badRequest } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { ResourceAttributes } from './attributes.ts';
 import { authorize } from './authorize.ts';
 import { forbid } from './forbid.ts';

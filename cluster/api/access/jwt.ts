@@ -8,10 +8,10 @@
 import { p256 } from '@noble/curves/nist.js';
 import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
 import { decodeBase64url, encodeBase64url } from './base64url.ts';
 import type { KeyRing, SigningKey } from './keys.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 export type Claims = JsonObject;
 

@@ -9,7 +9,7 @@ import { objectKey, resourceName } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { resources } from '../../objects/objects.ts';
-import type { UserInfo } from '../request.ts';
+import type { UserInfo } from '../../protocol/request.ts';
 import { textAt } from '../../objects/fields.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import { isOfResource } from './attributes.ts';

@@ -3,9 +3,9 @@
 // Source: OpenID Connect Discovery 1.0; Kubernetes, pkg/serviceaccount/openidmetadata.go.
 
 import type { State } from '../../state/state.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
-import { methodNotAllowed } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../../protocol/request.ts';
+import { methodNotAllowed } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { issuer } from './authenticate.ts';
 import { keySet } from './keys.ts';
 

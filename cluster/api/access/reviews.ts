@@ -5,21 +5,21 @@
 // judged: RBAC does not look at them, as in Kubernetes.
 
 import type { State } from '../../state/state.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject, ParsedBody } from '../body.ts';
-import { conform } from '../decode.ts';
+import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
-import { apiVersionOf } from '../output.ts';
-import type { UserInfo } from '../request.ts';
+import { apiVersionOf } from '../output/output.ts';
+import type { UserInfo } from '../../protocol/request.ts';
 import { invalid as invalidValue, required, forbidden, sameJson } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
-import { badRequest, invalid, isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { badRequest, invalid, isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { PolicyRule } from '../../objects/types.ts';
 import type { Attributes } from './attributes.ts';
 import { authorize, rulesFor } from './authorize.ts';
 import { shownUser } from './tokenreview.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 
 export type AccessReview =
   | 'SubjectAccessReview' | 'LocalSubjectAccessReview' | 'SelfSubjectAccessReview' | 'SelfSubjectRulesReview'

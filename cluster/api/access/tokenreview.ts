@@ -2,14 +2,14 @@
 // Source: Kubernetes, registry/authentication/tokenreview/storage.go; authentication.k8s.io/v1.
 
 import type { State } from '../../state/state.ts';
-import { isObject } from '../body.ts';
-import type { JsonObject, ParsedBody } from '../body.ts';
-import { conform } from '../decode.ts';
+import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
-import type { UserInfo } from '../request.ts';
-import { badRequest, isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { UserInfo } from '../../protocol/request.ts';
+import { badRequest, isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { apiAudiences, examine, isTokenRefusal } from './authenticate.ts';
+import { isObject } from '../../objects/json.ts';
+import type { JsonObject, ParsedBody } from '../../objects/json.ts';
 
 const schema = schemaOf('io.k8s.api.authentication.v1.TokenReview');
 

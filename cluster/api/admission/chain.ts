@@ -7,11 +7,11 @@
 // What always holds: admission is pure over the state; what must hold at the moment of the write itself is
 // decided where the log is applied.
 
-import { isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { qosClass } from '../resources/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
-import type { Admission } from './attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { mutatingPolicies } from './mutating.ts';
@@ -23,7 +23,7 @@ import { oneDefault, ranked } from './priority.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
 
-export { admission } from './attributes.ts';
+export { admission } from '../policy/attributes.ts';
 export type { Admission };
 
 interface Plugin {

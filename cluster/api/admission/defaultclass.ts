@@ -8,7 +8,7 @@ import type { ResourceName } from '../../ids.ts';
 import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import type { Admission } from './attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 
 interface Classed {
   readonly group: string; readonly kind: string; readonly classes: ResourceName;

@@ -11,10 +11,10 @@ import { resourceName } from '../../ids.ts';
 import { list } from '../../state/query.ts';
 import { canonicalQuantity, formatQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Quantity } from '../../objects/quantity.ts';
-import type { Problem } from '../status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { Container, KubeObject, Pod, ResourceList } from '../../objects/types.ts';
-import { denied } from './attributes.ts';
-import type { Admission } from './attributes.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 
 interface Limit {
   readonly type?: string;

@@ -7,12 +7,12 @@
 import { objectKey } from '../../ids.ts';
 import { get } from '../../state/query.ts';
 import { resources } from '../../objects/objects.ts';
-import { registryOf } from '../registry.ts';
+import { registryOf } from '../routing/registry.ts';
 import { matchesSelector } from '../../objects/selector.ts';
-import { notFound } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { notFound } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, LabelSelector, Namespace } from '../../objects/types.ts';
-import type { Admission } from './attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 
 export interface ResourceRule {
   readonly operations?: readonly string[];

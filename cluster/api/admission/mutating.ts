@@ -8,8 +8,7 @@
 import { limits } from '../../limits.ts';
 import { canonicalText } from '../../canonical.ts';
 import { merge } from '../apply/merge.ts';
-import { isObject, isTooDeep } from '../body.ts';
-import type { Json } from '../body.ts';
+import { isTooDeep } from '../decoding/body.ts';
 import { compileAs } from '../cel/compile.ts';
 import type { Bindings } from '../cel/plan.ts';
 import { types } from '../cel/types.ts';
@@ -17,21 +16,23 @@ import type { CelType } from '../cel/types.ts';
 import { CelMap, Fault, isFault, List, toJson } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
 import { isPatchRefusal, jsonPatch } from '../patch/json.ts';
-import type { Schema } from '../resource.ts';
-import { isProblem, problem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { Schema } from '../model/resource.ts';
+import { isProblem, problem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { decodeAs } from '../write.ts';
-import { denied } from './attributes.ts';
-import type { Admission } from './attributes.ts';
-import { bindingsOf, compileVariables, environmentOf, evaluated, outOfBudget } from './expressions.ts';
-import type { Compiled, Variable } from './expressions.ts';
+import { decodeAs } from '../write/write.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
+import { bindingsOf, compileVariables, environmentOf, evaluated, outOfBudget } from '../policy/expressions.ts';
+import type { Compiled, Variable } from '../policy/expressions.ts';
 import { matches } from './match.ts';
-import { mutationObject, patchResults } from './patchtypes.ts';
+import { mutationObject, patchResults } from '../policy/patchtypes.ts';
 import {
   conditionsHold, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';
 import type { Binding, Condition, Policy, PolicySpec } from './policies.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 interface Mutation {
   readonly patchType?: string;

@@ -7,21 +7,22 @@
 // set, and none of them changes who owns what.
 
 import { sameContent } from '../../canonical.ts';
-import { isObject, isTooDeep } from '../body.ts';
-import type { Json } from '../body.ts';
-import { isWanted } from '../callout/call.ts';
-import { parseJson } from '../json.ts';
+import { isTooDeep } from '../decoding/body.ts';
+import { isWanted } from '../../protocol/call.ts';
+import { parseJson } from '../decoding/json.ts';
 import { isPatchRefusal, jsonPatch } from '../patch/json.ts';
 import { decodeBase64Text } from '../resources/base64.ts';
-import type { Resource } from '../resource.ts';
-import { isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import type { Resource } from '../model/resource.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { decodeAs } from '../write.ts';
-import type { Admission } from './attributes.ts';
+import { decodeAs } from '../write/write.ts';
+import type { Admission } from '../policy/attributes.ts';
 import { CallFailure, failureOf, hooksOf, internalError, invocationOf, judgement, refusalOf, seenIn,
   webhookResources } from './webhooks.ts';
 import type { Hook, Verdict } from './webhooks.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 /** What one round of webhooks leaves for the next. */
 export interface Rounds {

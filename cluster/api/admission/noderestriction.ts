@@ -13,11 +13,11 @@ import { kubeletClientSigner, kubeletServingSigner } from '../certificates/signe
 import { resources } from '../../objects/objects.ts';
 import { decodeBase64Text } from '../resources/base64.ts';
 import { at, listAt, textAt } from '../../objects/fields.ts';
-import { notFound } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { notFound } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Node, Pod } from '../../objects/types.ts';
-import { denied } from './attributes.ts';
-import type { Admission } from './attributes.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 
 /** As a plug-in that changes nothing. */
 export const restrictedNode = (write: Admission, object: KubeObject): KubeObject | Problem =>

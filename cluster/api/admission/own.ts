@@ -9,15 +9,15 @@
 import { requestId, resourceName } from '../../ids.ts';
 import { hashText } from '../../random.ts';
 import type { State } from '../../state/state.ts';
-import { validateMetadata } from '../metadata.ts';
-import { plainJson } from '../output.ts';
-import type { ApiContext, UserInfo } from '../request.ts';
-import type { Resource } from '../resource.ts';
-import { invalid, isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { validateMetadata } from '../write/metadata.ts';
+import { plainJson } from '../output/output.ts';
+import type { ApiContext, UserInfo } from '../../protocol/request.ts';
+import type { Resource } from '../model/resource.ts';
+import { invalid, isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import type { Writing } from '../write.ts';
 import { admission, mutate, validate } from './chain.ts';
+import type { Writing } from '../model/writing.ts';
 
 /** A controller as Kubernetes knows it: `replicaset-controller`. */
 export const controllerUser = (name: string): UserInfo => ({

@@ -9,10 +9,10 @@ import { objectKey } from '../../ids.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { priorityClasses, systemPriorityClasses } from '../resources/classes.ts';
-import type { Problem } from '../status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
-import { denied } from './attributes.ts';
-import type { Admission } from './attributes.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 
 interface PriorityClass extends KubeObject {
   readonly value?: number; readonly globalDefault?: boolean; readonly preemptionPolicy?: string;

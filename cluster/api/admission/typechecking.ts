@@ -11,13 +11,13 @@ import type { State } from '../../state/state.ts';
 import { compile, isProgram } from '../cel/compile.ts';
 import type { Environment } from '../cel/check.ts';
 import { errorText } from '../cel/errors.ts';
-import { escaped } from '../cel/schematypes.ts';
+import { escaped } from '../custom/cel-types.ts';
 import { listOf, mapOf, types } from '../cel/types.ts';
 import type { CelType, ObjectType } from '../cel/types.ts';
-import { registryOf } from '../registry.ts';
-import type { Resource, Schema } from '../resource.ts';
-import { compileVariables, environmentOf } from './expressions.ts';
-import type { Declared } from './expressions.ts';
+import { registryOf } from '../routing/registry.ts';
+import type { Resource, Schema } from '../model/resource.ts';
+import { compileVariables, environmentOf } from '../policy/expressions.ts';
+import type { Declared } from '../policy/expressions.ts';
 import type { ValidatingPolicy } from './validating.ts';
 
 export interface ExpressionWarning { readonly fieldRef: string; readonly warning: string }

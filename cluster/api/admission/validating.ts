@@ -10,14 +10,14 @@ import type { Bindings } from '../cel/plan.ts';
 import { types } from '../cel/types.ts';
 import type { CelType } from '../cel/types.ts';
 import { isFault, typeName } from '../cel/values.ts';
-import { isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
-import { denied } from './attributes.ts';
-import type { Admission } from './attributes.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
 import { bindingsOf, compileVariables, environmentOf, evaluated, messageOf,
-  outOfBudget } from './expressions.ts';
-import type { Budget, Compiled, Variable } from './expressions.ts';
+  outOfBudget } from '../policy/expressions.ts';
+import type { Budget, Compiled, Variable } from '../policy/expressions.ts';
 import {
   conditionsHold, matchingPolicies, namespaceWritten, paramsOf, policyResources,
 } from './policies.ts';

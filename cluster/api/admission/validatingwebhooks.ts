@@ -3,11 +3,11 @@
 // Source of facts: k8s.io/apiserver pkg/admission/plugin/webhook/validating (dispatcher.go).
 // What always holds: all are asked at once; the refusal of the first in their order is what the client hears.
 
-import { isWanted, Wanted } from '../callout/call.ts';
-import type { Callout } from '../callout/call.ts';
-import { isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
-import type { Admission } from './attributes.ts';
+import { isWanted, Wanted } from '../../protocol/call.ts';
+import type { Callout } from '../../protocol/call.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
+import type { Admission } from '../policy/attributes.ts';
 import { CallFailure, failureOf, hooksOf, invocationOf, judgement, refusalOf,
   webhookResources } from './webhooks.ts';
 

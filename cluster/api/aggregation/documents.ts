@@ -10,16 +10,16 @@
 
 import { limits } from '../../limits.ts';
 import type { State } from '../../state/state.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import { Wanted } from '../callout/call.ts';
-import type { Answers, Callout, CalloutAnswer } from '../callout/call.ts';
-import { parseJson } from '../json.ts';
-import type { UserInfo } from '../request.ts';
-import { isProblem } from '../status.ts';
+import { Wanted } from '../../protocol/call.ts';
+import type { Answers, Callout, CalloutAnswer } from '../../protocol/call.ts';
+import { parseJson } from '../decoding/json.ts';
+import type { UserInfo } from '../../protocol/request.ts';
+import { isProblem } from '../../protocol/status.ts';
 import { remoteHeaders, serverOf } from './proxy.ts';
-import { isAvailable } from './services.ts';
-import type { Aggregated } from './services.ts';
+import { isAvailable } from '../resources/apiservices.ts';
+import type { Aggregated } from '../resources/apiservices.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 /** Whom it is asked for: it may see everything. */
 export const aggregator: UserInfo = { name: 'system:kube-aggregator', groups: ['system:masters'] };

@@ -6,12 +6,12 @@
 // Source: kube-aggregator pkg/apis/apiregistration/v1/helper (SortedByGroupAndVersion).
 
 import type { State } from '../../state/state.ts';
-import { compareVersions } from '../registry.ts';
-import type { GroupVersion, Registry } from '../registry.ts';
+import { compareVersions } from '../routing/registry.ts';
+import type { GroupVersion, Registry } from '../routing/registry.ts';
 import { priorityOf } from './priorities.ts';
 import type { Priority } from './priorities.ts';
-import { aggregatedIn } from './services.ts';
-import type { Aggregated } from './services.ts';
+import { aggregatedIn } from '../resources/apiservices.ts';
+import type { Aggregated } from '../resources/apiservices.ts';
 
 export interface ServedVersion {
   readonly group: string;

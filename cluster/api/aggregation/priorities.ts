@@ -4,7 +4,7 @@
 // Source: Kubernetes 1.36, pkg/controlplane/apiserver/aggregator.go and cmd/kube-apiserver/app; for custom
 // kinds pkg/controlplane/controller/crdregistration; for metrics.k8s.io metrics-server's manifests.
 
-import { registrationGroup } from './services.ts';
+import { registrationGroup } from '../resources/apiservices.ts';
 
 export interface Priority {
   /** `groupPriorityMinimum`: the group with the highest comes first. */

@@ -13,14 +13,14 @@ import type { State } from '../../state/state.ts';
 import { partsOf } from '../access/attributes.ts';
 import { serviceTarget } from '../callout/target.ts';
 import type { Target } from '../callout/target.ts';
-import { plainText } from '../output.ts';
-import { flag } from '../query.ts';
-import type { Query } from '../query.ts';
-import type { ApiRequest, ApiResponse, ApiResult, UserInfo } from '../request.ts';
-import { noSuchPath, problem } from '../status.ts';
-import type { Problem } from '../status.ts';
-import { aggregatedIn, isAvailable } from './services.ts';
-import type { Aggregated } from './services.ts';
+import { plainText } from '../output/output.ts';
+import { flag } from '../model/query.ts';
+import type { Query } from '../model/query.ts';
+import type { ApiRequest, ApiResponse, ApiResult, UserInfo } from '../../protocol/request.ts';
+import { noSuchPath, problem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
+import { aggregatedIn, isAvailable } from '../resources/apiservices.ts';
+import type { Aggregated } from '../resources/apiservices.ts';
 import { proxyIdentity } from './trust.ts';
 
 /** Who else serves this path; null: the cluster itself. */

@@ -5,13 +5,13 @@
 // modified and added are used only together, so they are one here.
 
 import { sameContent } from '../../canonical.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { ListSchema, Schema } from '../resource.ts';
+import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldElement, sortNames } from './elements.ts';
 import { inOrder, leaf, noFields, nodeOf } from './fields.ts';
 import type { Fields } from './fields.ts';
 import { alwaysThere, fieldSchema, isNamed, itemsByElement, kindOf, listIn, objectIn } from './shape.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 type Step = readonly [string, Fields];
 

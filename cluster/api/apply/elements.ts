@@ -7,7 +7,7 @@
 // Source: Kubernetes, "Server-Side Apply", and the FieldsV1 format of structured-merge-diff, by what it does.
 
 import { limits } from '../../limits.ts';
-import type { Json, JsonObject } from '../body.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 export type Scalar = null | boolean | number | string;
 

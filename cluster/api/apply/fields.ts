@@ -7,8 +7,8 @@
 // walking its arguments.
 // Source: structured-merge-diff, fieldpath, by what it does.
 
-import type { Json } from '../body.ts';
 import { compareElements, normalElement } from './elements.ts';
+import type { Json } from '../../objects/json.ts';
 
 export interface Fields { readonly [element: string]: Fields }
 type Building = Record<string, Fields>;

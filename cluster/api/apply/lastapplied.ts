@@ -3,8 +3,6 @@
 // manager `kubectl`. Source: apimachinery util/managedfields (lastAppliedManager, lastAppliedUpdater).
 
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
 import { compareText, goJson, isScalar } from './elements.ts';
 import { compare, fieldsOf } from './compare.ts';
 import { difference, has } from './fields.ts';
@@ -12,6 +10,8 @@ import { apply } from './ownership.ts';
 import type { Application, Applied } from './ownership.ts';
 import { objectIn } from './shape.ts';
 import { typeErrors } from './typed.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 

@@ -6,12 +6,12 @@
 // Source: apimachinery util/managedfields, by what it does.
 
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json } from '../body.ts';
 import { parseTime } from '../../objects/time.ts';
 import { compareText } from './elements.ts';
 import { isEmpty, readFields, sameFields, union } from './fields.ts';
 import type { Fields } from './fields.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 /** One entry, its fields in the order in which Kubernetes shows them. */
 export interface Managed {

@@ -5,13 +5,13 @@
 // it names, and the others stay where they stood; what a merge does not touch is shared with the live object.
 // Source: structured-merge-diff, typed (Merge, RemoveItems), by what they do.
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { ListSchema, Schema } from '../resource.ts';
+import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldElement } from './elements.ts';
 import { below, isEmpty, isIn, leaf, noFields, nodeOf, stepsOf } from './fields.ts';
 import type { Fields } from './fields.ts';
 import { fieldSchema, isNamed, itemElement, itemsByElement, kindOf, listIn, objectIn } from './shape.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 export function merge(live: Json | undefined, applied: Json | undefined, schema: Schema): Json {
   if (applied === undefined) return live ?? null;

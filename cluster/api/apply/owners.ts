@@ -7,20 +7,21 @@
 // IgnoreManagedFieldsTimestampsTransformer).
 
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import { withoutOwners } from '../metadata.ts';
+import { withoutOwners } from '../write/metadata.ts';
 import { isPrintable } from '../../objects/names.ts';
-import { apiVersionOf } from '../output.ts';
-import { registryOf } from '../registry.ts';
+import { apiVersionOf } from '../output/output.ts';
+import { registryOf } from '../routing/registry.ts';
 import { sameJson } from '../resources/validate.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import type { WriteOptions, Writing } from '../write.ts';
+import type { WriteOptions } from '../write/write.ts';
 import { isReset, noManagers, readManagers, sameManagers, writeManagers } from './managers.ts';
 import type { Managers } from './managers.ts';
 import { afterUpdate } from './ownership.ts';
 import type { Writer } from './ownership.ts';
 import { ownedPart } from './shape.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
+import type { Writing } from '../model/writing.ts';
 
 /** How a write comes to its owners: by what it changes, or as the apply has found them. */
 export type Owning =

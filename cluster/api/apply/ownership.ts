@@ -12,8 +12,7 @@
 // Source: structured-merge-diff, merge (Update, Apply, prune), and apimachinery util/managedfields (strip,
 // skip, last-applied), by what they do.
 
-import type { Json } from '../body.ts';
-import type { Schema } from '../resource.ts';
+import type { Schema } from '../model/resource.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import { compare, fieldsOf } from './compare.ts';
 import type { Comparison } from './compare.ts';
@@ -23,6 +22,7 @@ import type { Fields } from './fields.ts';
 import { capped, identityOf, managedOf, withFields } from './managers.ts';
 import type { Managed, Managers } from './managers.ts';
 import { merge, remove, withNamedFields } from './merge.ts';
+import type { Json } from '../../objects/json.ts';
 
 export interface Writer {
   readonly manager: string;

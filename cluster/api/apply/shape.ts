@@ -5,14 +5,14 @@
 // Source: the Go types of Kubernetes 1.36 (a structure that is no pointer is always there, and so is a field
 // without `omitempty`), and the `default=` of list keys, both from the tables in `kinds/`.
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
 import { definitionOf } from '../kinds/table.ts';
 import { flat } from '../kinds/schema.ts';
 import type { Field } from '../kinds/table.ts';
-import type { ListSchema, ObjectSchema, Resource, Schema } from '../resource.ts';
+import type { ListSchema, ObjectSchema, Resource, Schema } from '../model/resource.ts';
 import { isScalar, keyElement, valueElement } from './elements.ts';
 import type { Scalar } from './elements.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 // ── the part that a write may own ────────────────────────────────────────────────────────────────────────
 

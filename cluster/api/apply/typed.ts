@@ -5,11 +5,11 @@
 
 import { unreachable } from '../../assert.ts';
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { ListSchema, Schema } from '../resource.ts';
+import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldElement, pathText } from './elements.ts';
 import { fieldSchema, itemElement, listIn } from './shape.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 interface Checking { readonly path: string[]; readonly errors: string[] }
 

@@ -7,9 +7,9 @@
 import { unreachable } from '../../assert.ts';
 import { limits } from '../../limits.ts';
 import type { OutboundFailure } from '../../ports.ts';
-import { isObject } from '../body.ts';
-import type { Json } from '../body.ts';
 import type { Target } from './target.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 /** `Post "https://a.b.svc:443/path?timeout=10s": …` */
 export function failedCall({ authority }: Pick<Target, 'authority'>, method: string, path: string,

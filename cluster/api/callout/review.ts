@@ -5,13 +5,13 @@
 // What always holds: equal reviews have equal keys, whatever uid they carry.
 
 import type { OutboundResult } from '../../ports.ts';
-import { isObject } from '../body.ts';
-import type { JsonObject } from '../body.ts';
-import { parseJson } from '../json.ts';
-import { isProblem } from '../status.ts';
-import type { Callout } from './call.ts';
+import { parseJson } from '../decoding/json.ts';
+import { isProblem } from '../../protocol/status.ts';
+import type { Callout } from '../../protocol/call.ts';
 import { statusFailure } from './failure.ts';
 import type { Target } from './target.ts';
+import { isObject } from '../../objects/json.ts';
+import type { JsonObject } from '../../objects/json.ts';
 
 /** The first version of reviews that both sides know. */
 export const reviewVersionOf = (offered: readonly string[]): string | null =>

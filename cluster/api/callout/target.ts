@@ -11,16 +11,10 @@ import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { resources, serviceNameLabel } from '../../objects/objects.ts';
 import type { EndpointSlice, Service } from '../../objects/types.ts';
-import type { Address } from './call.ts';
+import type { Address } from '../../protocol/call.ts';
+import type { ClientConfig } from '../model/resource.ts';
 
-export interface ClientConfig {
-  readonly url?: string;
-  readonly service?: {
-    readonly name?: string; readonly namespace?: string; readonly path?: string; readonly port?: number;
-  };
-  /** PEM in base64, as in JSON. */
-  readonly caBundle?: string;
-}
+export type { ClientConfig } from '../model/resource.ts';
 
 export interface Target {
   /** Why there is nobody to call; empty: there is. */

@@ -8,15 +8,14 @@
 
 import type { Bound, Call, Expr, Loop } from './ast.ts';
 import type { CelError } from './errors.ts';
-import type { Overload } from './functions.ts';
+import type { FunctionTable, Overload } from './functions.ts';
 import { literalProblem } from './literals.ts';
 import { listOf, mapOf, optionalOf, typeNames, types, typeText } from './types.ts';
 import type { CelType, ObjectType } from './types.ts';
 import { Unifier } from './unify.ts';
 import { Uint } from './values.ts';
 
-/** Functions by name; those with a receiver under `.name`. */
-export type FunctionTable = ReadonlyMap<string, readonly Overload[]>;
+export type { FunctionTable } from './functions.ts';
 
 export interface Environment {
   readonly variables: ReadonlyMap<string, CelType>;

@@ -77,3 +77,6 @@ export function fits(value: Value, type: CelType): boolean {
     default: return kindOf(value) === type.kind;
   }
 }
+
+/** Functions by name; those with a receiver under `.name`. */
+export type FunctionTable = ReadonlyMap<string, readonly Overload[]>;

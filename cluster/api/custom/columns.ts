@@ -1,13 +1,13 @@
 // The columns that `kubectl get` shows of a custom kind: the name, and what the definition names by JSONPath.
 // Source: apiextensions-apiserver pkg/registry/customresource/tableconvertor.
 
-import type { Json } from '../body.ts';
-import type { Column } from '../resource.ts';
+import type { Column } from '../model/resource.ts';
 import { ageColumn, nameColumn } from '../resources/columns.ts';
 import { humanDuration, parseTime } from '../../objects/time.ts';
 import type { CustomVersion, PrinterColumn } from './definition.ts';
 import { parsePath, resultsOf } from './jsonpath.ts';
 import { goNumber } from './values.ts';
+import type { Json } from '../../objects/json.ts';
 
 export function columnsOf({ additionalPrinterColumns: columns = [] }: CustomVersion): readonly Column[] {
   if (columns.length === 0) return [nameColumn, { ...ageColumn, type: 'date' }];

@@ -13,27 +13,20 @@
 
 import { limits } from '../../limits.ts';
 import type { State } from '../../state/state.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import { answerOf, isWanted, Wanted } from '../callout/call.ts';
-import type { Answers, Callout, CalloutAnswer } from '../callout/call.ts';
+import { answerOf, isWanted, Wanted } from '../../protocol/call.ts';
+import type { Answers, Callout, CalloutAnswer } from '../../protocol/call.ts';
 import { failedCall, failureText } from '../callout/failure.ts';
 import { readAnswer, reviewCall, reviewPath, reviewVersionOf } from '../callout/review.ts';
 import { targetOf } from '../callout/target.ts';
-import type { ClientConfig } from '../callout/target.ts';
-import { apiVersionOf } from '../output.ts';
-import type { Resource } from '../resource.ts';
-import { problem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { apiVersionOf } from '../output/output.ts';
+import type { Conversion, Resource } from '../model/resource.ts';
+import { problem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
-/** How the versions of a kind are converted where they differ in more than their names. */
-export interface Conversion {
-  readonly clientConfig: ClientConfig;
-  readonly reviewVersions: readonly string[];
-  /** The apiVersion that is stored. */
-  readonly stored: string;
-}
+export type { Conversion } from '../model/resource.ts';
 
 /** What one request knows of the conversions that it needs. */
 export interface Conversions {

@@ -5,9 +5,9 @@
 // What always holds: a definition in the state has passed `validate.ts`, so its schemas are structural; one
 // in the hands of the validation may be any JSON of the types that the tables of the kinds give its fields.
 
-import type { Json } from '../body.ts';
-import type { ClientConfig } from '../callout/target.ts';
 import type { Condition, KubeObject } from '../../objects/types.ts';
+import type { Json } from '../../objects/json.ts';
+import type { ClientConfig } from '../model/resource.ts';
 
 /** JSONSchemaProps. */
 export interface JsonSchema {

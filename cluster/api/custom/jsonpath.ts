@@ -6,8 +6,8 @@
 // found by: no ranges over several paths, no unions.
 
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json } from '../body.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 export type JsonPath = readonly PathStep[];
 

@@ -5,23 +5,22 @@
 // Source: Kubernetes, apiextensions/v1 (defaults.go), registry/customresourcedefinition (strategy.go,
 // etcd.go).
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject, ParsedBody } from '../body.ts';
 import { withCondition } from '../../objects/conditions.ts';
-import { conform } from '../decode.ts';
-import type { Conformed } from '../decode.ts';
+import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
-import type { Resource } from '../resource.ts';
+import type { Conformed, Resource } from '../model/resource.ts';
 import { nameColumn, text } from '../resources/columns.ts';
 import { allVerbs, withStatus } from '../resources/kind.ts';
-import { badRequest, isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { badRequest, isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { cleanupFinalizer, definitionName, storageVersionOf } from './definition.ts';
 import type { CustomResourceDefinition, CustomVersion } from './definition.ts';
 import { mapFields } from './shape.ts';
 import { validateDefinition, validateDefinitionStatus } from './validate.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 
 export const customResourceDefinition: Resource = {
   group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions',

@@ -5,10 +5,10 @@
 // takes: where fields are kept that no schema knows, version 2 tells of no fields at all.
 // Source: apiextensions-apiserver pkg/controller/openapi (builder.go, v2/conversion.go).
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { CustomVersion, JsonSchema } from './definition.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 type Generation = 2 | 3;
 

@@ -7,8 +7,7 @@
 
 import { sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
-import type { Json } from '../body.ts';
-import { ruleCauses } from '../cel/rules.ts';
+import { ruleCauses } from './cel-rules.ts';
 import { forbidden, invalid, notSupported, required } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
 import { metaFields } from './definition.ts';
@@ -18,6 +17,7 @@ import { coerced, pruned } from './shape.ts';
 import type { Embedding } from './shape.ts';
 import { keyed } from './structural.ts';
 import { valueCauses } from './values.ts';
+import type { Json } from '../../objects/json.ts';
 
 /** Why no default may be given here; null where one may. */
 interface Inside {

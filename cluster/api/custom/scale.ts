@@ -1,13 +1,13 @@
 // The scale subresource of a custom kind: where its numbers and its selector lie in the object.
 // Source: apiextensions-apiserver pkg/registry/customresource (etcd.go, validator.go).
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import { invalid } from '../resources/validate.ts';
 import type { Errors } from '../resources/validate.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import type { ScalePaths } from './definition.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 const namesOf = (path: string | undefined): readonly string[] =>
   (path ?? '').split('.').filter((name) => name !== '');

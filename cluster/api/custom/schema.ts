@@ -2,7 +2,7 @@
 // which part of a list.
 // Source: Kubernetes, "Merge strategy"; apiextensions-apiserver's conversion of schemas for managed fields.
 
-import type { ObjectSchema, Schema } from '../resource.ts';
+import type { ObjectSchema, Schema } from '../model/resource.ts';
 import type { JsonSchema } from './definition.ts';
 import { objectMeta } from './shape.ts';
 

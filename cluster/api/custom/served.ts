@@ -7,18 +7,14 @@
 // Source: apiextensions-apiserver pkg/apiserver (customresource_handler.go), pkg/registry/customresource
 // (strategy.go, status_strategy.go, validator.go).
 
-import { checkRules, hasRules } from '../cel/rules.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject, ParsedBody } from '../body.ts';
-import type { Conformed } from '../decode.ts';
-import { conform } from '../decode.ts';
-import type { Resource, Storage } from '../resource.ts';
+import { checkRules, hasRules } from './cel-rules.ts';
+import { conform } from '../decoding/decode.ts';
+import type { Conformed, Conversion, Resource, Storage } from '../model/resource.ts';
 import { statusOf, withStatus } from '../resources/kind.ts';
 import type { Errors } from '../resources/validate.ts';
-import { badRequest, isProblem } from '../status.ts';
-import type { Problem } from '../status.ts';
+import { badRequest, isProblem } from '../../protocol/status.ts';
+import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
-import type { Conversion } from './conversion.ts';
 import { columnsOf } from './columns.ts';
 import { isTrue, storageVersionOf } from './definition.ts';
 import type { CustomResourceDefinition, CustomVersion, JsonSchema } from './definition.ts';
@@ -30,6 +26,8 @@ import { selectorsOf } from './selectable.ts';
 import { coerced, defaulted, objectMeta, pruned, withoutNulls } from './shape.ts';
 import type { Embedding } from './shape.ts';
 import { valueCauses } from './values.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 
 const made = new WeakMap<KubeObject, readonly Resource[]>();
 

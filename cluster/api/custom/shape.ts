@@ -6,13 +6,13 @@
 // Source: Kubernetes, "Structural schemas", "Field pruning", "Defaulting and nullable"; the order of the
 // steps is that of apiextensions-apiserver's schema coercion.
 
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import { conform } from '../decode.ts';
+import { conform } from '../decoding/decode.ts';
 import { schemaOf } from '../kinds/schema.ts';
-import { isProblem } from '../status.ts';
+import { isProblem } from '../../protocol/status.ts';
 import { metaFields } from './definition.ts';
 import type { JsonSchema } from './definition.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 /** Fields that were taken away, as paths: `spec.a[0].b`. */
 export type Unknown = string[];

@@ -9,12 +9,12 @@
 
 import { sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
 import type { StatusCause } from '../../objects/types.ts';
 import type { JsonSchema } from './definition.ts';
 import { fitsFormat, formatOf } from './formats.ts';
 import { matches } from './pattern.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 /** The value before the update, where it can be told which one that was. */
 export type Former = { readonly value: Json } | null;

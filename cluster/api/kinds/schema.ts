@@ -5,7 +5,7 @@
 // What always holds: one name gives one schema, the very same object each time.
 
 import { assert, unreachable } from '../../assert.ts';
-import type { ListSchema, ObjectSchema, Schema } from '../resource.ts';
+import type { ListSchema, ObjectSchema, Schema } from '../model/resource.ts';
 import { definitionName, definitionOf } from './table.ts';
 import type { Definition, Field, FieldType, Scalar } from './table.ts';
 

@@ -16,8 +16,8 @@
 // What always holds: rows are read when they are first asked for, and never change.
 
 import { assert } from '../../assert.ts';
-import type { Json } from '../body.ts';
 import { files } from './files.ts';
+import type { Json } from '../../objects/json.ts';
 
 export type Scalar = 'string' | 'bool' | 'int32' | 'int64' | 'double' | 'bytes' | 'time' | 'micro-time'
   | 'quantity' | 'int-or-string' | 'any';

@@ -1,7 +1,7 @@
 // JSON Merge Patch (RFC 7386): null takes a field away, objects merge, everything else replaces.
 
-import { isObject } from '../body.ts';
-import type { Json } from '../body.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json } from '../../objects/json.ts';
 
 export function mergePatch(target: Json | undefined, patch: Json): Json {
   if (!isObject(patch)) return patch;

@@ -7,11 +7,11 @@
 // results, order included, are compared with those of `kubectl patch --local`.
 
 import { canonicalText } from '../../canonical.ts';
-import { isObject } from '../body.ts';
-import type { Json, JsonObject } from '../body.ts';
-import type { Schema } from '../resource.ts';
+import type { Schema } from '../model/resource.ts';
 import { refuse } from './json.ts';
 import type { PatchRefusal } from './json.ts';
+import { isObject } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 const orderPrefix = '$setElementOrder/', deletePrefix = '$deleteFromPrimitiveList/';
 

@@ -1,9 +1,9 @@
 // apiregistration.k8s.io/v1 APIService: who serves a group-version, the cluster itself or a Service in it.
 // Source: kube-aggregator pkg/apis/apiregistration (validation, v1/defaults.go), pkg/registry/apiservice.
 
-import { isAvailable, localCondition } from '../aggregation/services.ts';
-import type { ApiService } from '../aggregation/services.ts';
-import type { Resource } from '../resource.ts';
+import { isAvailable, localCondition } from './apiservices.ts';
+import type { ApiService } from './apiservices.ts';
+import type { Resource } from '../model/resource.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { at, fieldsOf, filled, isMissing, numberAt, textAt } from '../../objects/fields.ts';
 import { sealedStatus, served, withStatus } from './kind.ts';

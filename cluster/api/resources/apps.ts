@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/apps/v1 (defaults), pkg/apis/apps/validation, printStatefulSet,
 // printDaemonSet.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { matchesSelector } from '../../objects/selector.ts';
 import {

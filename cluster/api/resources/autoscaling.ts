@@ -3,7 +3,7 @@
 // printHorizontalPodAutoscaler.
 
 import { canonicalQuantity, compareQuantities } from '../../objects/quantity.ts';
-import type { Column, Resource } from '../resource.ts';
+import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { autoscalerToV1, autoscalerToV2 } from './autoscalingviews.ts';
 import { ageColumn, countOf, nameColumn, text, textOf } from './columns.ts';

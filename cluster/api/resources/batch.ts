@@ -2,7 +2,7 @@
 // pkg/registry/batch/job (the generated selector), printJob and printCronJob.
 
 import { matchesSelector } from '../../objects/selector.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import { humanDuration, parseTime } from '../../objects/time.ts';
 import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import {

@@ -1,7 +1,7 @@
 // Binding: a scheduler's word that a pod goes to a node. It is only ever created, and changes the pod.
 // Source: Kubernetes, ValidatePodBinding.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, ObjectReference, StatusCause } from '../../objects/types.ts';
 import { nameColumn } from './columns.ts';
 import { kind } from './kind.ts';

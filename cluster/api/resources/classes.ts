@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/scheduling/validation, pkg/apis/node/validation, printPriorityClass.
 
 import { resourceName } from '../../ids.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, countOf, flagOf, nameColumn, textOf } from './columns.ts';
 import { fieldsOf, filled, listAt, numberAt, textAt } from '../../objects/fields.ts';

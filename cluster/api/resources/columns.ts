@@ -1,7 +1,7 @@
 // Building blocks of printer columns: what `kubectl get` shows is computed here, by the server, as in
 // Kubernetes (pkg/printers/internalversion); kubectl only lays it out.
 
-import type { Column } from '../resource.ts';
+import type { Column } from '../model/resource.ts';
 import { formatSelector } from '../../objects/selector.ts';
 import { humanDuration, parseTime } from '../../objects/time.ts';
 import type { KubeObject, LabelSelector, PodSpec } from '../../objects/types.ts';

@@ -1,7 +1,7 @@
 // ConfigMap: settings as text or bytes, by key. Source: Kubernetes, ValidateConfigMap.
 
 import { limits } from '../../limits.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { ConfigMap, KubeObject, StatusCause } from '../../objects/types.ts';
 import { decodeBase64 } from './base64.ts';
 import { ageColumn, count, nameColumn } from './columns.ts';

@@ -1,7 +1,7 @@
 // Deployment: a ReplicaSet that can be rolled from one template to the next.
 // Source: Kubernetes, apps/v1 SetDefaults_Deployment and ValidateDeployment.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { Deployment, KubeObject, StatusCause } from '../../objects/types.ts';
 import { ageColumn, count, nameColumn, text, workloadColumns } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';

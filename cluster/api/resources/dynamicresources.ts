@@ -2,7 +2,7 @@
 // Shoal allocates yet. Source: Kubernetes, pkg/apis/resource/validation and v1 defaults, printResourceClaim.
 
 import { canonicalQuantity } from '../../objects/quantity.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf } from './columns.ts';
 import { validateDriver, validateOpaque, validateRequests, validateSelectors } from './claimvalidate.ts';

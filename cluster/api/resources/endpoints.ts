@@ -1,7 +1,7 @@
 // Endpoints: the addresses behind a service, as they were told before EndpointSlice.
 // Source: Kubernetes, pkg/apis/core/validation (validateEndpointSubsets) and printEndpoints.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { at, eachAt, fieldsOf, isMissing, listAt, textAt, withAt } from '../../objects/fields.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/discovery/validation and printEndpointSlice.
 
 import { limits } from '../../limits.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { EndpointSlice, KubeObject, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { kind } from './kind.ts';

@@ -1,7 +1,7 @@
 // Event (core/v1): what happened to an object, told by whoever did it. `kubectl describe` reads these.
 // Source: Kubernetes, pkg/apis/core/validation/events.go and printEvent.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeEvent, KubeObject, StatusCause } from '../../objects/types.ts';
 import { count, nameColumn, since, text, wide } from './columns.ts';
 import { kind } from './kind.ts';

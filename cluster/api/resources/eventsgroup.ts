@@ -1,7 +1,7 @@
 // Event of events.k8s.io/v1: a view of the core Event, with newer names and stricter rules.
 // Source: Kubernetes, pkg/apis/events/v1 (conversions), pkg/apis/core/validation/events.go.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { event, validateEvent } from './event.ts';
 import { at, fieldsOf, isMissing, numberAt, textAt } from '../../objects/fields.ts';

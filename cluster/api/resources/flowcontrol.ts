@@ -1,7 +1,7 @@
 // flowcontrol.apiserver.k8s.io/v1: FlowSchema and PriorityLevelConfiguration.
 // Source: Kubernetes, pkg/apis/flowcontrol/validation and v1 defaults, printFlowSchema.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf } from './columns.ts';
 import { at, fieldsOf, filled, isMissing, listAt, numberAt, numbersOf, textAt, textsAt } from '../../objects/fields.ts';

@@ -3,7 +3,7 @@
 import { assert } from '../../assert.ts';
 import { schemaOfKind } from '../kinds/schema.ts';
 import { definitionName, definitionOf } from '../kinds/table.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { sameJson } from './validate.ts';
 

@@ -1,6 +1,6 @@
 // Lease: who holds something, and until when. Source: Kubernetes, coordination/v1 ValidateLeaseSpec.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Lease, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { kind } from './kind.ts';

@@ -3,7 +3,7 @@
 // Source: metrics.k8s.io/v1beta1; columns and definitions as metrics-server serves them.
 
 import { formatQuantity, parseQuantity } from '../../objects/quantity.ts';
-import type { Column, ObjectSchema, Resource } from '../resource.ts';
+import type { Column, ObjectSchema, Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { nameColumn } from './columns.ts';
 import { kind } from './kind.ts';

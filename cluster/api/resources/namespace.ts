@@ -1,7 +1,7 @@
 // Namespace: a room for names. Deleting one empties it first, which the finalizer `kubernetes` waits for.
 // Source: Kubernetes, pkg/registry/core/namespace and core/v1 SetDefaults_Namespace.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Namespace, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text } from './columns.ts';
 import { allVerbs, kind, statusStrategy, withStatus } from './kind.ts';

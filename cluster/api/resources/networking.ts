@@ -1,7 +1,7 @@
 // networking.k8s.io/v1: Ingress, IngressClass, NetworkPolicy, IPAddress, ServiceCIDR. Nothing in Shoal acts
 // on them yet. Source: Kubernetes, pkg/apis/networking/validation and pkg/printers/internalversion.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, selectorText, text, textOf } from './columns.ts';
 import { cidrContains, cidrErrors, parseCidr } from './cidr.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/core/validation (ValidateNode) and printNode.
 
 import { compareQuantities, quantityFormatMessage } from '../../objects/quantity.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Node, ResourceList, StatusCause, Taint } from '../../objects/types.ts';
 import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy } from './kind.ts';

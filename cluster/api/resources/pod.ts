@@ -1,7 +1,7 @@
 // Pod: the unit that is scheduled and run. Its columns tell at a glance what its containers do.
 // Source: Kubernetes, pkg/registry/core/pod and pkg/printers/internalversion (printPod).
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Pod, PodSpec, StatusCause } from '../../objects/types.ts';
 import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { validateEphemeralContainers } from './ephemeral.ts';

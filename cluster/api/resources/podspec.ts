@@ -9,6 +9,8 @@ import { canonicalQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../../objects/types.ts';
 import type { Loose } from './validate.ts';
 
+export { qosClass } from '../../objects/qos.ts';
+
 type LooseSpec = Loose<PodSpec>;
 type LooseContainer = Loose<Container>;
 /** A field that `types.ts` does not name, because nothing but its default is ever looked at. */
@@ -140,24 +142,4 @@ function withOutageTolerations(tolerations: readonly Loose<Toleration>[]): reado
   return [...tolerations, ...missing.map((key) => ({
     key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: limits.defaultTolerationSeconds,
   } as const))];
-}
-
-/** Source: Kubernetes, "Pod Quality of Service Classes". Only cpu and memory count. */
-export function qosClass(spec: LooseSpec): 'Guaranteed' | 'Burstable' | 'BestEffort' {
-  const containers = [...(spec.initContainers ?? []), ...(spec.containers ?? [])];
-  let any = false, guaranteed = true;
-  for (const { resources } of containers) {
-    for (const name of ['cpu', 'memory']) {
-      const request = amount(resources?.requests, name), limit = amount(resources?.limits, name);
-      if (request > 0n || limit > 0n) any = true;
-      const differs = resources?.requests?.[name] !== undefined && request !== limit;
-      if (limit === 0n || differs) guaranteed = false;
-    }
-  }
-  if (!any) return 'BestEffort';
-  return guaranteed ? 'Guaranteed' : 'Burstable';
-}
-
-function amount(list: Loose<ResourceList> | undefined, name: string): bigint {
-  return parseQuantity(String(list?.[name] ?? '0'))?.nano ?? 0n;
 }

@@ -1,7 +1,7 @@
 // PodTemplate and ReplicationController: the oldest ways to describe pods, kept for those who use them.
 // Source: Kubernetes, core/v1 defaults, ValidatePodTemplate, ValidateReplicationControllerSpec.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, PodTemplateSpec } from '../../objects/types.ts';
 import { ageColumn, countOf, formatLabels, nameColumn, text, wide, workloadColumns } from './columns.ts';
 import { at, fieldsOf, isMissing, numberAt, numbersOf, withAt } from '../../objects/fields.ts';

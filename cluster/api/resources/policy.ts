@@ -1,7 +1,7 @@
 // policy/v1 PodDisruptionBudget: how many pods may be missing at a time.
 // Source: Kubernetes, pkg/apis/policy/validation and printPodDisruptionBudget.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import { ageColumn, countOf, nameColumn, textOf } from './columns.ts';
 import { fieldsOf } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';

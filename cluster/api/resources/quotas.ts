@@ -3,7 +3,7 @@
 // printResourceQuota.
 
 import { canonicalQuantity, compareQuantities, parseQuantity, quantityValue } from '../../objects/quantity.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, createdAtColumn, nameColumn, text } from './columns.ts';
 import { at, fieldsOf, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';

@@ -5,7 +5,7 @@
 // pkg/printers/internalversion.
 
 import { schemaOf } from '../kinds/schema.ts';
-import type { Column, Resource } from '../resource.ts';
+import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject, PolicyRule, Role, RoleBinding, RoleRef, StatusCause, Subject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, wide } from './columns.ts';
 import { kind } from './kind.ts';

@@ -1,6 +1,6 @@
 // ReplicaSet: so many pods of one template. Deployments make them; people seldom do.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, ReplicaSet, StatusCause } from '../../objects/types.ts';
 import { ageColumn, count, nameColumn, workloadColumns } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';

@@ -2,7 +2,7 @@
 // Source: Kubernetes, core/v1 SetDefaults_Secret and ValidateSecret.
 
 import { limits } from '../../limits.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Secret, StatusCause } from '../../objects/types.ts';
 import { decodeBase64, decodeBase64Text, encodeBase64 } from './base64.ts';
 import { ageColumn, count, nameColumn, text } from './columns.ts';

@@ -2,7 +2,7 @@
 // applied (`cluster/state/allocate.ts`), so that no two peers can give out the same.
 // Source: Kubernetes, core/v1 SetDefaults_Service, pkg/registry/core/service and printService.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Service, ServicePort } from '../../objects/types.ts';
 import { ageColumn, formatLabels, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';

@@ -1,6 +1,6 @@
 // ServiceAccount: a name for what runs in pods. Tokens are not handed to pods yet, so that it is a name only.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';
 import { ageColumn, count, nameColumn } from './columns.ts';
 import { kind } from './kind.ts';

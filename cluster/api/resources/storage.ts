@@ -2,7 +2,7 @@
 // yet; they are kept for the drivers and provisioners that do.
 // Source: Kubernetes, pkg/apis/storage/validation, SetDefaults_*, and pkg/printers/internalversion.
 
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, flagOf, nameColumn, sizeOf, text, textOf } from './columns.ts';
 import { at, fieldsOf, filled, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';

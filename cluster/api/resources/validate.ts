@@ -6,13 +6,9 @@
 
 import type { StatusCause } from '../../objects/types.ts';
 
-export type Errors = StatusCause[];
+export type { Loose } from '../../objects/json.ts';
 
-/** An object as a client may have sent it: any field may be missing. */
-export type Loose<T> =
-  T extends readonly (infer U)[] ? readonly Loose<U>[]
-  : T extends object ? { readonly [K in keyof T]?: Loose<T[K]> | undefined }
-  : T;
+export type Errors = StatusCause[];
 
 export const nonNegativeMessage = 'must be greater than or equal to 0';
 export const int32Max = 2_147_483_647;

@@ -3,7 +3,7 @@
 // ValidatePersistentVolumeClaimSpec, their updates), core/v1 defaults, printPersistentVolume.
 
 import { compareQuantities } from '../../objects/quantity.ts';
-import type { Asker, Resource } from '../resource.ts';
+import type { Asker, Resource } from '../model/resource.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf, wide } from './columns.ts';

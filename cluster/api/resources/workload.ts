@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/apps/v1 (defaults) and pkg/apis/apps/validation.
 
 import { matchesSelector } from '../../objects/selector.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../model/resource.ts';
 import type { KubeObject, LabelSelector, PodTemplateSpec } from '../../objects/types.ts';
 import { selectorText } from './columns.ts';
 import { labelKeyErrors, labelValueErrors, validateLabels } from './names.ts';

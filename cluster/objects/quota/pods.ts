@@ -6,12 +6,12 @@
 // the other init containers alone; what the pod says as a whole comes before what its containers add up to;
 // overhead).
 
-import { qosClass } from '../../api/resources/podspec.ts';
 import { at, fieldsOf, listAt, textAt, textsAt } from '../fields.ts';
 import type { Pod } from '../types.ts';
 import { addTo, amountsOf, raiseTo, whole } from './amounts.ts';
 import type { Amounts } from './amounts.ts';
 import type { Quantity } from '../quantity.ts';
+import { qosClass } from '../qos.ts';
 
 /** What scopes look at. */
 export interface PodTraits {

@@ -9,7 +9,7 @@
 // WebSockets), KEP-4006.
 
 import { limits } from '../../../cluster/limits.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import { createGate, createInlet } from './inlet.ts';
 import { createResizeReader } from './resize.ts';
 import type { SessionHooks, StreamSession } from './session.ts';

@@ -3,7 +3,7 @@
 // after its request is over goes nowhere.
 
 import type { RequestId } from '../../../cluster/ids.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { FlowChannel, FlowEnd } from '../../../cluster/flow.ts';
 import type { ClientsEvent } from '../../../cluster/ports.ts';
 import type { SessionHooks, StreamSession } from './session.ts';

@@ -10,8 +10,8 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions, WebSocket } from 'ws';
 import { limits } from '../../../cluster/limits.ts';
-import { failure } from '../../../cluster/api/status.ts';
-import type { ApiResponse } from '../../../cluster/api/request.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { lingerMs } from './transport.ts';
 
 export interface Handshake {

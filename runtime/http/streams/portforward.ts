@@ -5,7 +5,7 @@
 // Source: Kubernetes, the kubelet's streaming server (portforward, httpStreamHandler).
 
 import { limits } from '../../../cluster/limits.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { FlowEnd } from '../../../cluster/flow.ts';
 import { createGate, createInlet } from './inlet.ts';
 import type { Inlet } from './inlet.ts';

@@ -6,7 +6,7 @@
 // Source: Kubernetes, the kubelet's streaming server (remotecommand, protocols v1 to v4 of channel.k8s.io).
 
 import { limits } from '../../../cluster/limits.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { FlowChannel, FlowEnd } from '../../../cluster/flow.ts';
 import { createGate, createInlet } from './inlet.ts';
 import { createResizeReader } from './resize.ts';

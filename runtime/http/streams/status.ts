@@ -3,7 +3,7 @@
 // apimachinery, NewInternalError; kubectl reads the exit code from the cause `ExitCode`.
 
 import { unreachable } from '../../../cluster/assert.ts';
-import type { StreamsRequest } from '../../../cluster/api/request.ts';
+import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { FlowEnd } from '../../../cluster/flow.ts';
 
 export interface EndStatus {

@@ -15,7 +15,7 @@ import { crc32 } from 'node:zlib';
 import { unreachable } from '../../../cluster/assert.ts';
 import { index, peerId, term } from '../../../cluster/ids.ts';
 import type { Index, Term } from '../../../cluster/ids.ts';
-import type { Entry, HardState } from '../../../cluster/log/types.ts';
+import type { Entry, HardState } from '../../../cluster/protocol/log.ts';
 import { sealBytes } from './seal.ts';
 import type { Opened, Seal } from './seal.ts';
 

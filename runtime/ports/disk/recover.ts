@@ -3,7 +3,7 @@
 // that comes back is durable, also if the write of it never came to its end.
 
 import { index, term } from '../../../cluster/ids.ts';
-import type { Entry } from '../../../cluster/log/types.ts';
+import type { Entry } from '../../../cluster/protocol/log.ts';
 import {
   compactStored, emptyStoredLog, recoverStored, replaceStored, storeEntry, truncateStored,
 } from '../../../cluster/log/stored.ts';

@@ -12,7 +12,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { index, peerId, term } from '../../../cluster/ids.ts';
-import type { LogMember, SnapshotMeta } from '../../../cluster/log/types.ts';
+import type { LogMember, SnapshotMeta } from '../../../cluster/protocol/log.ts';
 import { closeFile, openFile, readAll, syncDirectory, syncFile, writeAll } from './files.ts';
 import type { Seal } from './seal.ts';
 import { DiskDamage } from './segments.ts';

@@ -5,7 +5,7 @@
 import { assert } from '../../../cluster/assert.ts';
 import type { Index } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
-import type { HardState } from '../../../cluster/log/types.ts';
+import type { HardState } from '../../../cluster/protocol/log.ts';
 import { closeFile, writeAll } from './files.ts';
 import { createFrameWriter, frameRoom } from './records.ts';
 import type { DiskRecord } from './records.ts';

@@ -7,7 +7,7 @@
 // takes the damage in what it replaces away with it.
 
 import type { StoredLog } from '../../../cluster/log/stored.ts';
-import type { Entry } from '../../../cluster/log/types.ts';
+import type { Entry } from '../../../cluster/protocol/log.ts';
 
 /** The peer must not start: what it acknowledged may be gone. */
 export class DiskDamage extends Error {

@@ -5,7 +5,7 @@
 // whoever dies when. Of times that were missed only the last is made up for.
 
 import { admitOwn, controllerUser } from '../../../../cluster/api/admission/own.ts';
-import { deletion } from '../../../../cluster/api/deletion.ts';
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../../../cluster/objects/job.ts';
 import type { CronJob, Job, JobReference } from '../../../../cluster/objects/job.ts';
 import {
@@ -13,8 +13,8 @@ import {
 } from '../../../../cluster/objects/objects.ts';
 import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
 import { parseSchedule, zoneMs } from '../../../../cluster/api/resources/cron.ts';
-import { isProblem } from '../../../../cluster/api/status.ts';
-import type { Problem } from '../../../../cluster/api/status.ts';
+import { isProblem } from '../../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../../cluster/protocol/status.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';

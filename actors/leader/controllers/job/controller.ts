@@ -9,7 +9,7 @@
 // number of pods: the next look takes the next of them.
 
 import { controllerUser } from '../../../../cluster/api/admission/own.ts';
-import { deletion, freed, withoutFinalizer } from '../../../../cluster/api/deletion.ts';
+import { deletion, freed, withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
 import { endOf, trackingFinalizer } from '../../../../cluster/objects/job.ts';
 import type { Job } from '../../../../cluster/objects/job.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';

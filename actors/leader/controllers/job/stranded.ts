@@ -2,7 +2,7 @@
 // them. They lose its finalizer, else nobody could delete them.
 // What always holds: as long as a Job goes on, only its own controller takes the finalizer from its pods.
 
-import { withoutFinalizer } from '../../../../cluster/api/deletion.ts';
+import { withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
 import { endOf, trackingFinalizer } from '../../../../cluster/objects/job.ts';
 import type { Job } from '../../../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';

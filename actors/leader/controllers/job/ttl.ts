@@ -3,7 +3,7 @@
 // What always holds: the time counts from the Job's last condition, so it outlives a leader. One whose clock
 // was ahead has put it off: it counts anew.
 
-import { deletion } from '../../../../cluster/api/deletion.ts';
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../../../cluster/objects/job.ts';
 import type { Job } from '../../../../cluster/objects/job.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';

@@ -1,8 +1,7 @@
 // All functions of CEL in Kubernetes 1.36, by name: those of the language, and those of its libraries.
 // Source of facts: k8s.io/apiserver pkg/cel/environment/base.go.
 
-import type { FunctionTable } from '../check.ts';
-import type { Overload } from '../functions.ts';
+import type { FunctionTable, Overload } from '../functions.ts';
 import { standardFunctions } from '../standard.ts';
 import { timeFunctions } from '../time.ts';
 import { authorizerFunctions } from './authorizer.ts';
