@@ -129,6 +129,7 @@ export function createPeer(
         return parts.containers(event);
       case 'outbound-done': case 'outbound-head': case 'outbound-chunk': case 'outbound-end':
         return parts.outbound(event);
+      case 'host': return parts.host(event);
       default: return unreachable(event);
     }
   }

@@ -4,6 +4,7 @@
 
 import type { RuntimeCall, RuntimeFailure, ContainerFact, SandboxFact, Route } from '../cluster/ports.ts';
 import type { NodeName, PeerId, Term } from '../cluster/ids.ts';
+import type { HostEventOf, HostPortName, HostPorts } from '../cluster/ports/host.ts';
 import type { Random } from '../cluster/random.ts';
 import type { Op, Outcome, Refusal } from '../cluster/state/types.ts';
 import type { State } from '../cluster/state/state.ts';
@@ -47,6 +48,14 @@ export interface NodeCapacity {
   readonly ephemeralStorageBytes?: number;
 }
 
+export interface HostServices {
+  readonly ports: HostPorts;
+  /** Returns an op to pass to the port. `done` gets the event delivered with that op, or null on a timeout. */
+  expect<Name extends HostPortName>(
+    port: Name, timeoutMs: number, done: (reply: HostEventOf<Name> | null) => void,
+  ): string;
+}
+
 export interface PeerServices {
   readonly self: {
     readonly id: PeerId; readonly name: NodeName; readonly hostIP: string; readonly version: string;
@@ -68,6 +77,8 @@ export interface PeerServices {
   /** One call to the container runtime. */
   runtime(call: RuntimeCall, done: (result: RuntimeResult) => void): void;
   traffic(routes: readonly Route[]): void;
+  /** The optional ports to this node's operating system. */
+  readonly host?: HostServices;
   /** Calls to webhooks and aggregated APIs; left out where nobody is called. */
   readonly callouts?: Pick<Callouts, 'ask' | 'close'>;
   /** What gossip knows of a member; a `stranger` is none by the log: it was taken out, or never let in. */

@@ -10,6 +10,7 @@ import type { ClientsEvent, ClientsPort } from './ports/clients.ts';
 import type { ClockPort } from './ports/clock.ts';
 import type { ContainersEvent, ContainersPort } from './ports/containers.ts';
 import type { DiskEvent, DiskPort } from './ports/disk.ts';
+import type { HostEvent, HostPorts } from './ports/host.ts';
 import type { NetworkEvent, NetworkPort } from './ports/network.ts';
 import type { OncePort } from './ports/once.ts';
 import type { OutboundEvent, OutboundPort } from './ports/outbound.ts';
@@ -22,6 +23,7 @@ export type * from './ports/clients.ts';
 export type * from './ports/clock.ts';
 export type * from './ports/containers.ts';
 export type * from './ports/disk.ts';
+export type * from './ports/host.ts';
 export type * from './ports/network.ts';
 export * from './ports/once.ts';
 export type * from './ports/outbound.ts';
@@ -29,7 +31,7 @@ export type * from './ports/random.ts';
 export type * from './ports/trace.ts';
 export type * from './ports/traffic.ts';
 
-export interface Ports {
+export interface Ports extends HostPorts {
   readonly clock: ClockPort;
   readonly random: RandomPort;
   readonly network: NetworkPort;
@@ -47,4 +49,4 @@ export interface Ports {
 
 export type PeerEvent =
   | { readonly type: 'timer'; readonly key: string }
-  | NetworkEvent | DiskEvent | ContainersEvent | ClientsEvent | OutboundEvent;
+  | NetworkEvent | DiskEvent | ContainersEvent | ClientsEvent | OutboundEvent | HostEvent;

@@ -129,6 +129,7 @@ export function fieldsText(event: PeerEvent): string {
     case 'flow-end': return `${event.flow} ${event.end.type}`;
     case 'outbound-done':
       return `${event.id} ${event.result.ok ? event.result.status : event.result.failure.reason}`;
+    case 'host': return `${event.port} ${event.op ?? ''}`;
     case 'outbound-head': return `${event.id} ${event.status}`;
     case 'outbound-chunk': return `${event.id} ${event.data.length} bytes`;
     case 'outbound-end': return `${event.id} ${event.failure?.reason ?? ''}`;

@@ -277,7 +277,7 @@ function sourceOf(event: PeerEvent): string {
     case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed': return 'clients';
     case 'runtime-done': case 'runtime-failed': case 'container-changed': case 'container-gone':
     case 'sandbox-changed': case 'sandbox-gone': case 'runtime-health': case 'log-chunk': case 'log-end':
-    case 'flow-output': case 'flow-taken': case 'flow-end':
+    case 'flow-output': case 'flow-taken': case 'flow-end': case 'host':
       return 'runtime';
     case 'outbound-done': case 'outbound-head': case 'outbound-chunk': case 'outbound-end': return 'outbound';
   }
@@ -331,6 +331,7 @@ function keyOf(event: PeerEvent): number {
     case 'outbound-done':
       return hashText(event.result.ok ? String(event.result.status) : event.result.failure.reason,
         hashText(event.id));
+    case 'host': return hashText(event.op ?? '', hashText(event.port));
     case 'outbound-head': return hashText(event.id, event.status);
     case 'outbound-chunk': return hashBytes(event.data, hashText(event.id));
     case 'outbound-end': return hashText(event.failure?.reason ?? '', hashText(event.id));

@@ -47,6 +47,8 @@ import { createRetiring } from '../replication/retiring.ts';
 import type { Retiring } from '../replication/retiring.ts';
 import { createRuntimeCalls } from '../agents/runtime.ts';
 import type { RuntimeCalls } from '../agents/runtime.ts';
+import { createHostCalls } from '../agents/host.ts';
+import type { HostCalls } from '../agents/host.ts';
 import { createServing } from '../serving/serving.ts';
 import type { Serving } from '../serving/serving.ts';
 import { createSpread } from '../replication/spread.ts';
@@ -106,6 +108,7 @@ export interface Hub {
   commands: Commands;
   reads: Reads;
   runtime: RuntimeCalls;
+  host: HostCalls;
   founding: Founding;
   workers: Workers;
   streams: LogStreams;
@@ -261,6 +264,7 @@ function joinSpread(hub: Hub): Spread {
     liveness(peer) {
       lookForLeader(hub);
       hub.members.liveness();
+      hub.workers.agents.liveness(peer);
       hub.workers.liveness(peer);
     },
     heard: (peer) => hub.members.heard(peer),
@@ -299,6 +303,7 @@ function membersChanged(hub: Hub, next: readonly LogMember[]): void {
   announceMembers(hub);
   hub.spread.members(next);
   lookForLeader(hub);
+  for (const { id } of gone) hub.workers.agents.liveness(id);
   for (const { id } of gone) hub.workers.liveness(id);
 }
 
@@ -412,7 +417,9 @@ export function settle(hub: Hub): void {
 function servicesOf(hub: Hub, timers: Timers): PeerServices {
   const { core } = hub, { config } = core;
   hub.runtime = createRuntimeCalls(core);
+  hub.host = createHostCalls(core);
   return {
+    host: hub.host,
     self: {
       id: core.self, name: nodeName(config.name), hostIP: config.hostIP, version: config.version,
       capacity: config.capacity, labels: config.labels,

@@ -8,7 +8,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import type {
-  ClientsEvent, ContainersEvent, DiskRecovery, LogDiskEvent, NetworkEvent, OutboundEvent,
+  ClientsEvent, ContainersEvent, DiskRecovery, HostEvent, LogDiskEvent, NetworkEvent, OutboundEvent,
 } from '../../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import type { Core, Timers } from '../core/core.ts';
@@ -26,6 +26,7 @@ export interface Parts {
   clients(event: ClientsEvent): void;
   containers(event: ContainersEvent): void;
   outbound(event: OutboundEvent): void;
+  host(event: HostEvent): void;
   log(): LogDescription;
   status(): PeerStatus;
   /** Has another peer lead, if this one does; then `done`. */
@@ -56,6 +57,11 @@ export function createParts(core: Core, timers: Timers, recovery: DiskRecovery, 
     containers: (event) => containers(hub, event),
     outbound: (event) => event.type === 'outbound-done' ? hub.callouts.completed(event)
       : hub.proxies.event(event),
+    host(event) {
+      if (event.op === undefined) hub.workers.agents.event(event);
+      else hub.host.completed(event.op, event.event);
+      announceReadiness(hub);
+    },
     log: () => describeLog(hub),
     status: () => statusOf(hub),
     retire: (done) => hub.retiring.begin(done),

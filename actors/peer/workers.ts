@@ -8,21 +8,20 @@ import type { Term } from '../../cluster/ids.ts';
 import type { LogsRequest, StreamsRequest } from '../../cluster/protocol/request.ts';
 import type { FlowTarget } from '../../cluster/flow.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
-import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
 import type { PeerId } from '../../cluster/ids.ts';
-import { createKubelet } from '../agents/kubelet/kubelet.ts';
-import type { Kubelet, KubeletFigures } from '../agents/kubelet/kubelet.ts';
+import { createAgents } from '../agents/agents.ts';
+import type { Agents } from '../agents/agents.ts';
+import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
 import type { UsageDone } from '../agents/kubelet/usage.ts';
 import { createLeaderActors } from '../leader/leader.ts';
 import type { LeaderActors, LeaderFigures } from '../leader/leader.ts';
-import { createRecorder } from '../recorder.ts';
-import { createServiceActor } from '../agents/service/machine.ts';
 import type { PeerServices } from '../services.ts';
 import type { RoleView } from '../replication/consensus.ts';
 import type { Core } from '../core/core.ts';
 
 export interface Workers {
+  readonly agents: Agents;
   /** The state is caught up with the cluster: pods may be run. */
   caughtUp(): void;
   role(view: RoleView): void;
@@ -42,10 +41,8 @@ export interface Workers {
 
 export function createWorkers(core: Core, services: PeerServices,
   leads: (term: Term | null) => void): Workers {
-  const kubelet: Kubelet = createKubelet(services, createRecorder(services, 'kubelet', services.self.name));
-  const routes = createServiceActor(services);
+  const agents = createAgents(services), { kubelet } = agents;
   let leader: { readonly term: Term; readonly actors: LeaderActors } | null = null;
-  let started = false;
 
   function depose(): void {
     if (leader === null) return;
@@ -55,11 +52,8 @@ export function createWorkers(core: Core, services: PeerServices,
   }
 
   return {
-    caughtUp() {
-      if (started) return;
-      started = true;
-      kubelet.start();
-    },
+    agents,
+    caughtUp: agents.start,
     role(view) {
       const term = view.role === 'leader' && view.ready ? view.term : null;
       if (leader !== null && leader.term === term) return;
@@ -69,18 +63,13 @@ export function createWorkers(core: Core, services: PeerServices,
       leads(term);
     },
     applied(applied) {
-      for (const { concerns } of applied) {
-        if (concerns === nobody) continue;
-        kubelet.changes(concerns);
-        routes.changes(concerns);
-      }
+      agents.applied(applied);
       leader?.actors.changes(applied.flatMap(({ changes }) => changes));
     },
     replaced(changes) {
       // A leader never installs a snapshot; whoever does is not one any more.
       depose();
-      kubelet.changes(concernsOf(changes));
-      routes.reset();
+      agents.replaced(changes);
     },
     liveness: (peer) => leader?.actors.liveness(peer),
     fact: (event) => kubelet.fact(event),
@@ -92,8 +81,7 @@ export function createWorkers(core: Core, services: PeerServices,
     figures: () => ({ kubelet: kubelet.figures(), leader: leader?.actors.figures() ?? null }),
     stop() {
       depose();
-      kubelet.stop();
-      routes.stop();
+      agents.stop();
       core.trace('peer', 'workers-stopped', {});
     },
   };

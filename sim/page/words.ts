@@ -32,7 +32,7 @@ export function wordsOfEvent(event: PeerEvent): Words {
       return { group: 'client', kind: event.type, text };
     case 'runtime-done': case 'runtime-failed': case 'container-changed': case 'container-gone':
     case 'sandbox-changed': case 'sandbox-gone': case 'runtime-health': case 'log-chunk': case 'log-end':
-    case 'flow-output': case 'flow-taken': case 'flow-end':
+    case 'flow-output': case 'flow-taken': case 'flow-end': case 'host':
       return { group: 'runtime', kind: event.type, text };
     case 'outbound-done': case 'outbound-head': case 'outbound-chunk': case 'outbound-end':
       return { group: 'client', kind: event.type, text };

@@ -1,0 +1,29 @@
+// An agent runs on every peer, leader or not, and keeps something on its node in line with the cluster state.
+
+import type { PeerId } from '../../cluster/ids.ts';
+import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
+import type { Concerns } from '../../cluster/state/concerns.ts';
+import type { Change } from '../../cluster/state/types.ts';
+import type { PeerServices } from '../services.ts';
+
+/** An agent implements only what it needs. Any of these can be called before `start`. */
+export interface Agent {
+  /** The state is complete enough to act on. Called once. */
+  start?(): void;
+  /**
+   * One log entry was applied. Entries that `concernsOf` maps to `nobody` are skipped. Prefer `concerns` to
+   * scanning `changes`: the simulator computes it once for all peers.
+   */
+  changes?(concerns: Concerns, changes: readonly Change[]): void;
+  /** A snapshot replaced the state. An agent without this method gets the difference through `changes`. */
+  reset?(): void;
+  /** A member became alive, suspect or dead, or was removed. `services.liveness` has its status. */
+  liveness?(peer: PeerId): void;
+  /** Handlers for the events of host ports, other than replies to calls. */
+  readonly on?: { readonly [Name in HostPortName]?: (event: HostEventOf<Name>) => void };
+  /** The peer is stopping. Containers, routes and mounts stay in place. */
+  stop?(): void;
+}
+
+/** Returns null if the agent has nothing to do on this node, for example because its port is absent. */
+export type AgentFactory = (services: PeerServices) => Agent | null;

@@ -1,0 +1,63 @@
+// Creates a peer's agents and passes each event to all of them.
+
+import type { PeerId } from '../../cluster/ids.ts';
+import type { HostEvent } from '../../cluster/ports/host.ts';
+import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
+import type { Applied, Change } from '../../cluster/state/types.ts';
+import { createRecorder } from '../recorder.ts';
+import type { PeerServices } from '../services.ts';
+import type { Agent } from './agent.ts';
+import { createKubelet } from './kubelet/kubelet.ts';
+import type { Kubelet } from './kubelet/kubelet.ts';
+import { agentFactories } from './list.ts';
+
+export interface Agents {
+  /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
+  readonly kubelet: Kubelet;
+  start(): void;
+  applied(applied: readonly Applied[]): void;
+  /** A snapshot replaced the state; `changes` lead from the old state to the new one. */
+  replaced(changes: readonly Change[]): void;
+  liveness(peer: PeerId): void;
+  event(event: HostEvent): void;
+  stop(): void;
+}
+
+export function createAgents(services: PeerServices): Agents {
+  const kubelet = createKubelet(services, createRecorder(services, 'kubelet', services.self.name));
+  const agents: readonly Agent[] = [kubelet, ...agentFactories.flatMap((create) => create(services) ?? [])];
+  let started = false;
+  return {
+    kubelet,
+    start() {
+      if (started) return;
+      started = true;
+      for (const agent of agents) agent.start?.();
+    },
+    applied(applied) {
+      for (const { concerns, changes } of applied) {
+        if (concerns === nobody) continue;
+        for (const agent of agents) agent.changes?.(concerns, changes);
+      }
+    },
+    replaced(changes) {
+      const concerns = concernsOf(changes);
+      for (const agent of agents) {
+        if (agent.reset === undefined) agent.changes?.(concerns, changes);
+        else agent.reset();
+      }
+    },
+    liveness(peer) {
+      for (const agent of agents) agent.liveness?.(peer);
+    },
+    event({ port, event }) {
+      for (const agent of agents) {
+        const handle = agent.on?.[port] as ((event: HostEvent['event']) => void) | undefined;
+        handle?.(event);
+      }
+    },
+    stop() {
+      for (const agent of agents) agent.stop?.();
+    },
+  };
+}

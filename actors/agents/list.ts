@@ -1,0 +1,8 @@
+// The agents that run next to the kubelet, in the order in which they hear events.
+
+import type { AgentFactory } from './agent.ts';
+import { createServiceActor } from './service/machine.ts';
+
+export const agentFactories: readonly AgentFactory[] = [
+  createServiceActor,
+];

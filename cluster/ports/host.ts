@@ -1,0 +1,27 @@
+// Optional ports to the node's operating system, used by agents. A peer runs without any of them.
+// To add one, write its contract in a file next to this one and add a line to `HostContracts`.
+
+/** A port's methods, and the events that its adapter delivers (`never` if it has none). */
+export interface HostContract<Port, Event> {
+  readonly port: Port;
+  readonly event: Event;
+}
+
+/** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
+export interface HostContracts {
+}
+
+export type HostPortName = keyof HostContracts;
+export type HostPortOf<Name extends HostPortName> = HostContracts[Name]['port'];
+export type HostEventOf<Name extends HostPortName> = HostContracts[Name]['event'];
+
+export type HostPorts = { readonly [Name in HostPortName]?: HostPortOf<Name> };
+
+/** The envelope in which an adapter delivers a host port's event. */
+export interface HostEvent<Name extends HostPortName = HostPortName> {
+  readonly type: 'host';
+  readonly port: Name;
+  /** The call that this event completes. Without it, the event goes to the agents that listen to the port. */
+  readonly op?: string;
+  readonly event: HostEventOf<Name>;
+}
