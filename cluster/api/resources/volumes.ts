@@ -1,9 +1,11 @@
-// PersistentVolume and PersistentVolumeClaim. Nothing in Shoal binds or mounts them yet; they are kept for
-// the provisioners that do. Source: Kubernetes, pkg/apis/core/validation (ValidatePersistentVolumeSpec,
+// PersistentVolume and PersistentVolumeClaim.
+// Source: Kubernetes, pkg/apis/core/validation (ValidatePersistentVolumeSpec,
 // ValidatePersistentVolumeClaimSpec, their updates), core/v1 defaults, printPersistentVolume.
 
+import { withFinalizer } from '../../objects/finalizers.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
 import type { Asker, Resource } from '../model/resource.ts';
+import { claimProtection, volumeProtection } from '../../objects/storage.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf, wide } from './columns.ts';
@@ -60,7 +62,7 @@ const sources = [
 
 export const persistentVolume: Resource = served({
   group: '', kind: 'PersistentVolume', shortNames: ['pv'], ...statusful(),
-  prepareCreate: (one, by?: Asker) => withStatus(one, {
+  prepareCreate: (one, by?: Asker) => withStatus(withFinalizer(one, volumeProtection), {
     phase: 'Pending', ...by === undefined ? {} : { lastPhaseTransitionTime: rfc3339(by.nowWallMs) },
   }),
   prepareStatus: (one, old, by) => {
@@ -178,7 +180,8 @@ function validateVolumeUpdate(errors: Errors, one: KubeObject, old: KubeObject):
 const bound = (one: KubeObject): boolean => textAt(one, 'spec.volumeName') !== '';
 
 export const persistentVolumeClaim: Resource = served({
-  group: '', kind: 'PersistentVolumeClaim', shortNames: ['pvc'], ...statusful({ phase: 'Pending' }),
+  group: '', kind: 'PersistentVolumeClaim', shortNames: ['pvc'], ...statusful(),
+  prepareCreate: (one) => withStatus(withFinalizer(one, claimProtection), { phase: 'Pending' }),
   columns: [
     nameColumn, text('Status', 'Its phase.', phase), textOf('Volume', 'spec.volumeName'),
     text('Capacity', 'Size of its volume.',
