@@ -7,12 +7,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isCanary } from './canary.ts';
-import type { Canary } from './canary.ts';
+import { isCanary } from './world/canary.ts';
+import type { Canary } from './world/canary.ts';
 import { oracles } from './check/oracle.ts';
 import type { Violation } from './check/oracle.ts';
 import { checkPlan, PlanError } from './faults/check.ts';
-import type { FaultPlan } from './faults.ts';
+import type { FaultPlan } from './faults/plan.ts';
 
 export interface Artefact {
   readonly version: 1;

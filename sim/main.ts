@@ -13,7 +13,7 @@ import { scaleCommand } from './cli/scale.ts';
 import { shrinkCommand } from './cli/shrink.ts';
 import { sumCommand } from './cli/sum.ts';
 import { swarmCommand } from './cli/swarm.ts';
-import { serve } from './worker.ts';
+import { serve } from './search/worker.ts';
 
 const program = new Command('sim')
   .description('Runs whole Shoal clusters in a simulated world: the peers\' own code, with faults drawn from '

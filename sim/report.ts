@@ -3,13 +3,13 @@
 import type { PeerEvent } from '../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../cluster/wire.ts';
 import { oracles } from './check/oracle.ts';
-import { faultClasses } from './faults.ts';
-import type { Fault, FaultPlan, LinkName } from './faults.ts';
+import { faultClasses } from './faults/plan.ts';
+import type { Fault, FaultPlan, LinkName } from './faults/plan.ts';
 import type { LinkConditions } from './ports/network/conditions.ts';
 import { noteText } from './ports/trace.ts';
 import type { Note } from './ports/trace.ts';
 import type { RunResult } from './run.ts';
-import type { EventLine } from './world.ts';
+import type { EventLine } from './world/world.ts';
 
 /** The faults of a plan, one a line, in order of time. */
 export function planText(plan: FaultPlan): string {

@@ -3,20 +3,20 @@
 import { splitKey } from '../cluster/ids.ts';
 import { resources } from '../cluster/objects/objects.ts';
 import { digestOf } from '../cluster/state/digest.ts';
-import type { Canary } from './canary.ts';
+import type { Canary } from './world/canary.ts';
 import { unsettled } from './check/convergence.ts';
 import type { ConvergenceView, Unsettled } from './check/convergence.ts';
 import type { Violation } from './check/oracle.ts';
-import type { FaultPlan } from './faults.ts';
-import { startRounds } from './check/rounds.ts';
-import { judgeTwin } from './check/twin.ts';
-import { scheduleCore } from './core.ts';
-import { injectFaults } from './inject.ts';
-import type { MarkCounts } from './marks.ts';
+import type { FaultPlan } from './faults/plan.ts';
+import { startRounds } from './world/rounds.ts';
+import { judgeTwin } from './world/twin.ts';
+import { scheduleCore } from './world/core.ts';
+import { injectFaults } from './world/inject.ts';
+import type { MarkCounts } from './check/marks.ts';
 import type { SimRequest } from './ports/clients.ts';
-import { createWorld } from './world.ts';
-import type { World, WorldOptions } from './world.ts';
-import { startUsers } from './workload.ts';
+import { createWorld } from './world/world.ts';
+import type { World, WorldOptions } from './world/world.ts';
+import { startUsers } from './users/workload.ts';
 
 export interface RunResult {
   readonly plan: FaultPlan;

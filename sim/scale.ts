@@ -11,10 +11,10 @@ import { resources } from '../cluster/objects/objects.ts';
 import type { Node, Pod } from '../cluster/objects/types.ts';
 import { createRandom, hash32 } from '../cluster/random.ts';
 import { list } from '../cluster/state/query.ts';
-import type { FaultPlan } from './faults.ts';
+import type { FaultPlan } from './faults/plan.ts';
 import { trueClock } from './ports/clock.ts';
-import { createWorld } from './world.ts';
-import type { World } from './world.ts';
+import { createWorld } from './world/world.ts';
+import type { World } from './world/world.ts';
 
 export interface ScaleOptions {
   readonly seed: number;

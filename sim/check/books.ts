@@ -5,7 +5,7 @@
 // effect at any time: who keeps the book never writes there again.
 
 import { sameContent } from '../../cluster/canonical.ts';
-import type { Fields } from '../users/wording.ts';
+import type { Fields } from './wording.ts';
 import type { Report } from './oracle.ts';
 
 /** `refused`: it had no effect, and will have none. */

@@ -8,7 +8,7 @@ import { objectKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
-import type { Fault } from '../faults.ts';
+import type { Fault } from '../faults/plan.ts';
 import type { ContainersOracle } from './containers.ts';
 import type { Report } from './oracle.ts';
 import { isOver } from './phases.ts';

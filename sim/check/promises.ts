@@ -7,7 +7,7 @@
 import type { PeerId } from '../../cluster/ids.ts';
 import type { LogMessage } from '../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
-import type { MarkName } from '../marks/names.ts';
+import type { MarkName } from './marks/names.ts';
 import { logNumbers, logTypes } from './frames.ts';
 import type { DiskView } from './log.ts';
 import type { Report } from './oracle.ts';

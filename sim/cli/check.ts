@@ -4,12 +4,12 @@
 
 import { Command } from 'commander';
 import { hash32 } from '../../cluster/random.ts';
-import { compareRuns } from '../determinism.ts';
-import type { Recorder, Verdict } from '../determinism.ts';
-import { launchWith } from '../launch.ts';
-import type { Launch } from '../launch.ts';
-import { JobLost, startWorker } from '../worker.ts';
-import type { Worker } from '../worker.ts';
+import { compareRuns } from '../search/determinism.ts';
+import type { Recorder, Verdict } from '../search/determinism.ts';
+import { launchWith } from '../mutants/launch.ts';
+import type { Launch } from '../mutants/launch.ts';
+import { JobLost, startWorker } from '../search/worker.ts';
+import type { Worker } from '../search/worker.ts';
 import { draw, drawFlags, drawText, range, share, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';

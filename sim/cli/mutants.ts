@@ -4,7 +4,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { BadInput } from '../artefact.ts';
-import { launchWith } from '../launch.ts';
+import { launchWith } from '../mutants/launch.ts';
 import { hunt } from '../mutants/hunt.ts';
 import type { Hunt } from '../mutants/hunt.ts';
 import { mutants } from '../mutants/list.ts';
@@ -12,7 +12,7 @@ import { emptyMatrix, matrixPage, outdated, plansText, readMatrix, withRows } fr
 import type { Matrix } from '../mutants/matrix.ts';
 import { areas, fingerprint, patchedSources } from '../mutants/mutant.ts';
 import type { Area, Mutant } from '../mutants/mutant.ts';
-import { codeName } from '../record.ts';
+import { codeName } from '../search/record.ts';
 import { integer, minutes, peersMax, workersMax } from './options.ts';
 
 interface MutantsFlags {

@@ -3,11 +3,11 @@
 
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { canaries, isCanary } from '../canary.ts';
-import type { Canary } from '../canary.ts';
-import { drawPlan, faultClasses } from '../faults.ts';
-import type { FaultClass, FaultPlan } from '../faults.ts';
-import { userNames } from '../users/names.ts';
+import { canaries, isCanary } from '../world/canary.ts';
+import type { Canary } from '../world/canary.ts';
+import { drawPlan, faultClasses } from '../faults/plan.ts';
+import type { FaultClass, FaultPlan } from '../faults/plan.ts';
+import { userNames } from '../faults/users.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { differences, planDigest, provenance, readRecipe } from '../artefact.ts';
 import type { Artefact, Provenance } from '../artefact.ts';
 import type { Violation } from '../check/oracle.ts';
-import { ranElsewhere } from '../launch.ts';
+import { ranElsewhere } from '../mutants/launch.ts';
 import { perform } from './run.ts';
 
 export function replayCommand(): Command {

@@ -6,7 +6,7 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { BadInput, provenance, readRecipe } from '../artefact.ts';
 import type { Recipe } from '../artefact.ts';
-import { ranElsewhere } from '../launch.ts';
+import { ranElsewhere } from '../mutants/launch.ts';
 import { pageScript, pageStyle } from '../page/bundle.ts';
 import type { Recording } from '../page/data.ts';
 import { pageBytesMax, pageText } from '../page/page.ts';

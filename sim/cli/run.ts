@@ -3,8 +3,8 @@
 import { Command, Option } from 'commander';
 import { readRecipe, writeArtefact } from '../artefact.ts';
 import type { Recipe } from '../artefact.ts';
-import type { FaultPlan } from '../faults.ts';
-import { ranElsewhere } from '../launch.ts';
+import type { FaultPlan } from '../faults/plan.ts';
+import { ranElsewhere } from '../mutants/launch.ts';
 import { eventText, noteLine, notesText, planText, verdictText } from '../report.ts';
 import { runPlan } from '../run.ts';
 import type { RunResult } from '../run.ts';

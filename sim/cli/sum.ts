@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { BadInput } from '../artefact.ts';
-import { marks } from '../marks.ts';
-import type { MarkCounts, MarkName } from '../marks.ts';
+import { marks } from '../check/marks.ts';
+import type { MarkCounts, MarkName } from '../check/marks.ts';
 import { marksText, neverReached } from './swarm.ts';
 
 export interface Sum {

@@ -2,12 +2,12 @@
 // wrong is named, with what it should be. What always holds: what is let through can be run; a field that is
 // not known is refused, because it would be ignored in silence.
 
-import type { Fault, FaultOf, FaultPlan } from '../faults.ts';
-import { faultClasses } from '../faults.ts';
+import type { Fault, FaultOf, FaultPlan } from './plan.ts';
+import { faultClasses } from './plan.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import { noFaults } from '../ports/containers.ts';
-import { userNames } from '../users/names.ts';
+import { userNames } from './users.ts';
 import type { DiskConditions } from '../ports/disk.ts';
 import type { LinkConditions } from '../ports/network/conditions.ts';
 

@@ -4,7 +4,7 @@
 
 import { createRandom, hash32, hashText } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
-import type { Fault, FaultClass, FaultOf, FaultPlan, LinkName, Timed } from '../faults.ts';
+import type { Fault, FaultClass, FaultOf, FaultPlan, LinkName, Timed } from './plan.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import type { ContainerFaults } from '../ports/containers.ts';

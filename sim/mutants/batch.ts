@@ -4,8 +4,8 @@
 // nothing.
 
 import type { OracleName } from '../check/oracle.ts';
-import { drawPlan } from '../faults.ts';
-import type { FaultPlan } from '../faults.ts';
+import { drawPlan } from '../faults/plan.ts';
+import type { FaultPlan } from '../faults/plan.ts';
 import { runPlan } from '../run.ts';
 import { mutantNamed } from './list.ts';
 import type { Mutant } from './mutant.ts';

@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { launchWith } from '../launch.ts';
+import { launchWith } from './launch.ts';
 import type { BatchJob, BatchReply, BatchResult, Other } from './batch.ts';
 import type { Mutant } from './mutant.ts';
 

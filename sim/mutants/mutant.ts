@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { FaultClass } from '../faults.ts';
+import type { FaultClass } from '../faults/plan.ts';
 import type { OracleName } from '../check/oracle.ts';
 
 export const areas = ['raft', 'gossip', 'api', 'scheduler', 'controllers'] as const;

@@ -4,8 +4,8 @@
 
 import type { PeerEvent } from '../../cluster/ports.ts';
 import type { Peer } from '../../actors/peer.ts';
-import type { FaultPlan } from '../faults.ts';
-import type { World } from '../world.ts';
+import type { FaultPlan } from '../faults/plan.ts';
+import type { World } from '../world/world.ts';
 import { createActorNotes, isSame, lookAt, noProcess, podsOf } from './look.ts';
 import type { ActorNotes, Look } from './look.ts';
 import type { Parts } from './pack.ts';

@@ -5,13 +5,13 @@
 
 import type { PeerEvent } from '../../cluster/ports.ts';
 import { oracles } from '../check/oracle.ts';
-import type { FaultPlan } from '../faults.ts';
+import type { FaultPlan } from '../faults/plan.ts';
 import { noteText } from '../ports/trace.ts';
 import type { Note } from '../ports/trace.ts';
 import { runPlan } from '../run.ts';
 import type { RunResult } from '../run.ts';
-import type { Witness } from '../witness.ts';
-import type { EventLine, WorldOptions } from '../world.ts';
+import type { Witness } from '../world/witness.ts';
+import type { EventLine, WorldOptions } from '../world/world.ts';
 import type { Recording, Verdict } from './data.ts';
 import { createBook } from './book.ts';
 import type { Lane } from './book.ts';

@@ -5,7 +5,7 @@
 import { unreachable } from '../../cluster/assert.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
-import type { Fault } from '../faults.ts';
+import type { Fault } from '../faults/plan.ts';
 import { faultText, fieldsText } from '../report.ts';
 import type { FaultSpan, Group } from './data.ts';
 

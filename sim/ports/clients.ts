@@ -10,7 +10,7 @@ import type { RequestId } from '../../cluster/ids.ts';
 import type { FlowEnd, FlowInput } from '../../cluster/flow.ts';
 import type { ClientsEvent, ClientsPort } from '../../cluster/ports.ts';
 import { hash32 } from '../../cluster/random.ts';
-import type { SimScheduler } from '../heap.ts';
+import type { SimScheduler } from './heap.ts';
 
 export type SimRequest = Omit<ApiRequest, 'id' | 'user'>;
 

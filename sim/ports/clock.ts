@@ -9,7 +9,7 @@
 // peer) delivers nothing more.
 
 import type { ClockPort, PeerEvent } from '../../cluster/ports.ts';
-import type { SimScheduler, SimTask } from '../heap.ts';
+import type { SimScheduler, SimTask } from './heap.ts';
 
 export interface ClockFault {
   /** How much faster than the world this peer's clocks run, in parts per million; may be negative. */

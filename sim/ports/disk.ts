@@ -13,7 +13,7 @@ import type { StoredLog } from '../../cluster/log/stored.ts';
 import type { DiskEvent, DiskPort, DiskRecovery, DiskWrite } from '../../cluster/ports.ts';
 import { hash32 } from '../../cluster/random.ts';
 import { joined } from '../../cluster/state/snapshot.ts';
-import type { SimScheduler, SimTask } from '../heap.ts';
+import type { SimScheduler, SimTask } from './heap.ts';
 import { createSpoiling } from './disk/damage.ts';
 import type { Damage, WriteSpoil } from './disk/damage.ts';
 

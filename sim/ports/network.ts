@@ -10,10 +10,9 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { NetworkEvent, NetworkMember, NetworkPort } from '../../cluster/ports.ts';
 import { hash32, hashText } from '../../cluster/random.ts';
-import type { SimScheduler } from '../heap.ts';
+import type { SimScheduler } from './heap.ts';
 import { delayOf, goodLink, happens, share } from './network/conditions.ts';
 import type { LinkConditions } from './network/conditions.ts';
-import type { Witness } from '../witness.ts';
 
 /** One- or two-way: which messages between `a` and `b` no longer arrive. */
 export type PartitionDirection = 'both' | 'a-to-b' | 'b-to-a';
@@ -78,7 +77,7 @@ interface Link {
 
 export function createNetwork(
   scheduler: SimScheduler, seed: number, defaults: LinkConditions = goodLink,
-  witness: Pick<Witness, 'sent'> | null = null,
+  witness: NetworkWitness | null = null,
 ): SimNetwork {
   const peers = new Map<PeerId, Peer>();
   const links = new Map<PeerId, Map<PeerId, Link>>();
@@ -312,4 +311,9 @@ function byAddress(peers: ReadonlyMap<PeerId, Peer>, address: string): Peer | un
   const found = peers.get(peerId(address));
   if (found !== undefined) return found;
   return [...peers.values()].filter((peer) => peer.addresses.includes(address)).sort(byId)[0];
+}
+
+export interface NetworkWitness {
+  /** A peer hands a message to the network, whatever becomes of it. `plane`: how it travels. */
+  sent(from: PeerId, to: PeerId, plane: 'message' | 'feed' | 'join-message', frame: Uint8Array): void;
 }

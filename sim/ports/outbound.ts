@@ -7,7 +7,7 @@
 import { limits } from '../../cluster/limits.ts';
 import type { OutboundEvent, OutboundPort, OutboundRequest, OutboundResult } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
-import type { SimScheduler, SimTask } from '../heap.ts';
+import type { SimScheduler, SimTask } from './heap.ts';
 
 /** What a server answers, and how long it thinks; null: it closes the connection. */
 export type SimServer = (request: OutboundRequest) => {

@@ -16,8 +16,8 @@ import { isFinal, messageOf } from './client.ts';
 import type { Call, Result, UserClient, UserOptions } from './client.ts';
 import { drawTerm, picks, selectorOf } from './selecting.ts';
 import type { Labels, Term } from './selecting.ts';
-import { saidOf, toldAs, withHead, wordings } from './wording.ts';
-import type { Fields } from './wording.ts';
+import { saidOf, toldAs, withHead, wordings } from '../check/wording.ts';
+import type { Fields } from '../check/wording.ts';
 
 export interface BookkeeperOptions extends UserOptions {
   /** Two, of which one begins as the other does. */

@@ -5,9 +5,9 @@
 import type { KubeObject, Status } from '../../cluster/objects/types.ts';
 import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import type { Random } from '../../cluster/random.ts';
-import type { MarkName } from '../marks.ts';
+import type { MarkName } from '../check/marks.ts';
 import { notTaken } from '../ports/clients.ts';
-import type { World } from '../world.ts';
+import type { World } from '../world/world.ts';
 
 export interface Call {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';

@@ -7,7 +7,7 @@ import type { PeerEvent } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createClock } from '../../runtime/ports/clock.ts';
 import { createRandomPort } from '../../runtime/ports/random.ts';
-import { createHeap } from '../../sim/heap.ts';
+import { createHeap } from '../../sim/ports/heap.ts';
 import { createClock as createSimClock, driftPpmMax, trueClock } from '../../sim/ports/clock.ts';
 import type { ClockFault } from '../../sim/ports/clock.ts';
 import { clockContract, keysOf } from './clock.ts';

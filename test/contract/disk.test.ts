@@ -12,7 +12,7 @@ import type { DiskEvent } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { openDisk } from '../../runtime/ports/disk.ts';
 import type { Disk } from '../../runtime/ports/disk.ts';
-import { createHeap } from '../../sim/heap.ts';
+import { createHeap } from '../../sim/ports/heap.ts';
 import { createDisk, diskFull } from '../../sim/ports/disk.ts';
 import type { SimDisk } from '../../sim/ports/disk.ts';
 import { diskContract, entriesOf, metaOf, shown } from './disk.ts';

@@ -25,8 +25,8 @@ import { parseAddress, parseListenAddress } from '../../runtime/ports/libp2p/add
 import { createFrameReader, joinFrames } from '../../runtime/ports/libp2p/frames.ts';
 import { loadIdentity } from '../../runtime/ports/libp2p/identity.ts';
 import { meshOf } from '../../runtime/ports/libp2p/members.ts';
-import { createHeap } from '../../sim/heap.ts';
-import type { SimHeap } from '../../sim/heap.ts';
+import { createHeap } from '../../sim/ports/heap.ts';
+import type { SimHeap } from '../../sim/ports/heap.ts';
 import { createNetwork as createSimNetwork } from '../../sim/ports/network.ts';
 import type { SimNetwork } from '../../sim/ports/network.ts';
 import { delayOf, goodLink } from '../../sim/ports/network/conditions.ts';

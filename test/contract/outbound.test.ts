@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import type { OutboundDone, OutboundEvent } from '../../cluster/ports.ts';
 import { createAuthority, issueClient, issueServing } from '../../runtime/http/certificates.ts';
 import { createOutbound } from '../../runtime/ports/outbound.ts';
-import { createHeap } from '../../sim/heap.ts';
+import { createHeap } from '../../sim/ports/heap.ts';
 import { createSimOutbound } from '../../sim/ports/outbound.ts';
 import type { SimServers } from '../../sim/ports/outbound.ts';
 import { answerOf, outboundContract } from './outbound.ts';

@@ -15,9 +15,9 @@ import * as assert from 'uvu/assert';
 import { writeArtefact } from '../../sim/artefact.ts';
 import { oracles } from '../../sim/check/oracle.ts';
 import type { Violation } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults.ts';
-import type { FaultPlan } from '../../sim/faults.ts';
-import { mainFile } from '../../sim/launch.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
+import type { FaultPlan } from '../../sim/faults/plan.ts';
+import { mainFile } from '../../sim/mutants/launch.ts';
 import { runPlan } from '../../sim/run.ts';
 
 const browserPath = ['chromium', 'chromium-browser', 'google-chrome'].map((name) => `/usr/bin/${name}`)

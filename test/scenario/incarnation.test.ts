@@ -4,7 +4,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { wipe } from '../../sim/losing.ts';
+import { wipe } from '../../sim/world/losing.ts';
 import { calmPlan, createScene } from './world.ts';
 
 // A crash keeps a part of what was not synced, drawn from the seed: in some of these, nothing.

@@ -10,7 +10,7 @@ import {
   accepted, calmPlan, configMap, configMapsPath, createScene, deployment, deploymentsPath, isReady,
 } from './world.ts';
 import type { Scene } from './world.ts';
-import { bringBack } from '../../sim/leaving.ts';
+import { bringBack } from '../../sim/world/leaving.ts';
 
 const leavePath = '/shoal/v1/leave', nodesPath = '/api/v1/nodes';
 

@@ -4,8 +4,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { canSpare, isSound, wipe } from '../../sim/losing.ts';
-import type { Machine } from '../../sim/machine.ts';
+import { canSpare, isSound, wipe } from '../../sim/world/losing.ts';
+import type { Machine } from '../../sim/world/machine.ts';
 import type { Note } from '../../sim/ports/trace.ts';
 import {
   accepted, calmPlan, configMap, configMapsPath, createScene, deployment, deploymentsPath,

@@ -7,7 +7,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { empty } from '../../sim/losing.ts';
+import { empty } from '../../sim/world/losing.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 import type { Scene } from './world.ts';
 

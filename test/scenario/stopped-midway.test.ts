@@ -6,8 +6,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
 import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
-import { wipe } from '../../sim/losing.ts';
-import type { Machine } from '../../sim/machine.ts';
+import { wipe } from '../../sim/world/losing.ts';
+import type { Machine } from '../../sim/world/machine.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 
 test('whom its log names is gone: it goes through the door again', () => {

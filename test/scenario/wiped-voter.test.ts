@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { wipe } from '../../sim/losing.ts';
+import { wipe } from '../../sim/world/losing.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 import type { Scene } from './world.ts';
 

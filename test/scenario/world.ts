@@ -6,14 +6,14 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
-import type { Fault, FaultPlan } from '../../sim/faults.ts';
-import { injectNow } from '../../sim/inject.ts';
-import type { Machine } from '../../sim/machine.ts';
+import type { Fault, FaultPlan } from '../../sim/faults/plan.ts';
+import { injectNow } from '../../sim/world/inject.ts';
+import type { Machine } from '../../sim/world/machine.ts';
 import { trueClock } from '../../sim/ports/clock.ts';
 import { viewOf } from '../../sim/run.ts';
 import { unsettled } from '../../sim/check/convergence.ts';
-import { createWorld } from '../../sim/world.ts';
-import type { World, WorldOptions } from '../../sim/world.ts';
+import { createWorld } from '../../sim/world/world.ts';
+import type { World, WorldOptions } from '../../sim/world/world.ts';
 
 /** A fault that begins now. */
 type StrikeNow = Fault extends infer Each ? Each extends Fault ? Omit<Each, 'atMs'> : never : never;

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Canary } from '../../sim/canary.ts';
+import type { Canary } from '../../sim/world/canary.ts';
 import type { OracleName } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
 import { runPlan } from '../../sim/run.ts';
 
 const expected: Readonly<Record<Canary, readonly OracleName[]>> = {

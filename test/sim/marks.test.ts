@@ -5,8 +5,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { index } from '../../cluster/ids.ts';
 import { encodeMessage } from '../../cluster/wire.ts';
-import { drawPlan } from '../../sim/faults.ts';
-import { createMarks, marks } from '../../sim/marks.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
+import { createMarks, marks } from '../../sim/check/marks.ts';
 import { runPlan } from '../../sim/run.ts';
 
 const seeds = 10;

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import { contentsOf, createState } from '../../cluster/state/state.ts';
-import { drawPlan } from '../../sim/faults.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
 import { createOnce } from '../../sim/ports/once.ts';
 import { runPlan } from '../../sim/run.ts';
 

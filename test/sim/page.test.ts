@@ -4,8 +4,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { oracles } from '../../sim/check/oracle.ts';
-import { drawPlan } from '../../sim/faults.ts';
-import type { Fault } from '../../sim/faults.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
+import type { Fault } from '../../sim/faults/plan.ts';
 import { pageScript, pageStyle } from '../../sim/page/bundle.ts';
 import { groups } from '../../sim/page/data.ts';
 import type { PeerState, Recording } from '../../sim/page/data.ts';

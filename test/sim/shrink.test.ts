@@ -4,15 +4,15 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { ddmin } from '../../sim/ddmin.ts';
-import type { FirstFailing } from '../../sim/ddmin.ts';
-import { drawPlan } from '../../sim/faults.ts';
-import type { Fault, FaultPlan } from '../../sim/faults.ts';
-import { shrink } from '../../sim/shrink.ts';
-import type { Shrunk } from '../../sim/shrink.ts';
-import { lists, plainer, withoutPeer } from '../../sim/simpler.ts';
-import { runJob } from '../../sim/worker.ts';
-import type { Job, Outcome } from '../../sim/worker.ts';
+import { ddmin } from '../../sim/search/ddmin.ts';
+import type { FirstFailing } from '../../sim/search/ddmin.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
+import type { Fault, FaultPlan } from '../../sim/faults/plan.ts';
+import { shrink } from '../../sim/search/shrink.ts';
+import type { Shrunk } from '../../sim/search/shrink.ts';
+import { lists, plainer, withoutPeer } from '../../sim/search/simpler.ts';
+import { runJob } from '../../sim/search/worker.ts';
+import type { Job, Outcome } from '../../sim/search/worker.ts';
 
 const upTo = (n: number): number[] => Array.from({ length: n }, (_, i) => i + 1);
 

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { drawPlan } from '../../sim/faults.ts';
+import { drawPlan } from '../../sim/faults/plan.ts';
 import { runPlan } from '../../sim/run.ts';
 
 const cases = [

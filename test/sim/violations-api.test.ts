@@ -20,8 +20,8 @@ import type { Call, Result, UserClient } from '../../sim/users/client.ts';
 import { startGuest } from '../../sim/users/guest.ts';
 import { startHasty } from '../../sim/users/hasty.ts';
 import { drawTerm, picks, selectorOf } from '../../sim/users/selecting.ts';
-import { saidOf, toldAs, wordings } from '../../sim/users/wording.ts';
-import type { Fields } from '../../sim/users/wording.ts';
+import { saidOf, toldAs, wordings } from '../../sim/check/wording.ts';
+import type { Fields } from '../../sim/check/wording.ts';
 import { a, create, entryOf, namespace, pod, podKey, podOf } from './stage.ts';
 
 function ears(): { readonly said: OracleName[]; readonly report: Report } {

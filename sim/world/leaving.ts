@@ -3,11 +3,11 @@
 // holds: a machine comes back only once its former peer is out by the committed state; whoever does not hear
 // of it, because it was down or cut off, is stopped by whoever looks after it.
 
-import { objectKey } from '../cluster/ids.ts';
-import { resources } from '../cluster/objects/objects.ts';
-import type { LogMember } from '../cluster/protocol/log.ts';
-import { get } from '../cluster/state/query.ts';
-import { createRandom, hash32 } from '../cluster/random.ts';
+import { objectKey } from '../../cluster/ids.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
+import { get } from '../../cluster/state/query.ts';
+import { createRandom, hash32 } from '../../cluster/random.ts';
 import { empty, leaderOf } from './losing.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';

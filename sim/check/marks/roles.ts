@@ -1,8 +1,8 @@
 // Marks of roles: elections, leases, and what a peer finds when it starts again.
 
-import type { PeerId } from '../../cluster/ids.ts';
-import type { LogDescription } from '../../cluster/log/log.ts';
-import type { LogRecovery, LogRole } from '../../cluster/protocol/log.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
+import type { LogDescription } from '../../../cluster/log/log.ts';
+import type { LogRecovery, LogRole } from '../../../cluster/protocol/log.ts';
 import type { MarkName } from './names.ts';
 
 export interface RoleMarks {

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { BadInput } from './artefact.ts';
+import { BadInput } from '../artefact.ts';
 
 export interface Launch {
   readonly execArgv: readonly string[];
@@ -15,8 +15,8 @@ export interface Launch {
 
 const extension = extname(import.meta.url);
 /** The simulator's command, from the sources or from dist. */
-export const mainFile = fileURLToPath(new URL(`./main${extension}`, import.meta.url));
-const hookFile = new URL('./mutants/hook.ts', import.meta.url);
+export const mainFile = fileURLToPath(new URL(`../main${extension}`, import.meta.url));
+const hookFile = new URL('./hook.ts', import.meta.url);
 const quiet = '--disable-warning=ExperimentalWarning';
 /** What this process itself was started with and its like are not. */
 const ownArgv = process.execArgv.filter((each, at, all) =>
@@ -27,7 +27,7 @@ export async function launchWith(mutant: string | null): Promise<Launch> {
   if (extension !== '.ts' || !existsSync(hookFile)) {
     throw new BadInput('mutants are patches of the sources: run them from a checkout');
   }
-  const { mutants, mutantVariable } = await import('./mutants/list.ts');
+  const { mutants, mutantVariable } = await import('./list.ts');
   if (!mutants.some(({ name }) => name === mutant)) {
     const known = mutants.map(({ name }) => name).join(', ');
     throw new BadInput(`there is no mutant "${mutant}"; there are ${known}`);
@@ -41,7 +41,7 @@ export async function launchWith(mutant: string | null): Promise<Launch> {
 /** Starts this very command again in a process that has the mutant, if this one has not. False: it has. */
 export async function ranElsewhere(mutant: string | null): Promise<boolean> {
   if (mutant === null) return false;
-  const { mutantVariable } = await import('./mutants/list.ts');
+  const { mutantVariable } = await import('./list.ts');
   if (process.env[mutantVariable] === mutant) return false;
   const { execArgv, env } = await launchWith(mutant);
   const child = spawn(process.execPath, [...execArgv, mainFile, ...process.argv.slice(2)],

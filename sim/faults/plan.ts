@@ -7,16 +7,16 @@
 // was lost may still be joining); the plan is plain JSON; peers count from 1 and are places: a machine that
 // takes another's place has its number.
 
-import { createRandom, hash32, hashText } from '../cluster/random.ts';
-import type { PeerConfig } from '../actors/core/core.ts';
+import { createRandom, hash32, hashText } from '../../cluster/random.ts';
+import type { PeerConfig } from '../../actors/core/core.ts';
 import { drawCore } from './core.ts';
-import { drawClass, drawWorld } from './faults/draw.ts';
-import type { ClockFault } from './ports/clock.ts';
-import type { ContainerFaults } from './ports/containers.ts';
-import type { DiskConditions } from './ports/disk.ts';
-import type { PartitionDirection } from './ports/network.ts';
-import type { LinkConditions } from './ports/network/conditions.ts';
-import { userNames } from './users/names.ts';
+import { drawClass, drawWorld } from './draw.ts';
+import type { ClockFault } from '../ports/clock.ts';
+import type { ContainerFaults } from '../ports/containers.ts';
+import type { DiskConditions } from '../ports/disk.ts';
+import type { PartitionDirection } from '../ports/network.ts';
+import type { LinkConditions } from '../ports/network/conditions.ts';
+import { userNames } from './users.ts';
 
 export const faultClasses = [
   'partition', 'cut-leader', 'links', 'gray', 'bandwidth', 'clog', 'flap', 'swizzle',

@@ -4,12 +4,12 @@
 // What always holds: once blown, nothing of this process reaches the world any more; a fuse that is not set
 // changes nothing.
 
-import type { PeerId } from '../cluster/ids.ts';
-import type { Entry } from '../cluster/protocol/log.ts';
-import type { Ports } from '../cluster/ports.ts';
-import { decodeCommand, decodeMessage, isRefusal } from '../cluster/wire.ts';
-import { logNumbers, logTypes } from './check/frames.ts';
-import type { FusePort } from './faults.ts';
+import type { PeerId } from '../../cluster/ids.ts';
+import type { Entry } from '../../cluster/protocol/log.ts';
+import type { Ports } from '../../cluster/ports.ts';
+import { decodeCommand, decodeMessage, isRefusal } from '../../cluster/wire.ts';
+import { logNumbers, logTypes } from '../check/frames.ts';
+import type { FusePort } from '../faults/plan.ts';
 
 export interface Fuse {
   /** Blows after so many calls of one event. */

@@ -5,26 +5,14 @@
 // lacks it, because voters were replaced in the chaos or have lost their disks, the first others by number
 // join it. Who is no member yet can't be missed: it belongs to the core.
 
-import type { PeerId } from '../cluster/ids.ts';
-import { quorum, votersFor } from '../cluster/log/voters.ts';
-import { createRandom, hash32 } from '../cluster/random.ts';
-import type { FaultClass, FaultPlan } from './faults.ts';
+import type { PeerId } from '../../cluster/ids.ts';
+import { quorum } from '../../cluster/log/voters.ts';
+import { hash32 } from '../../cluster/random.ts';
 import { isSound } from './losing.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
-/** In half of the runs that may: the peers that heal. Who is taken out of the cluster may not be lost too. */
-export function drawCore(
-  seed: number, peers: number, classes: readonly FaultClass[],
-): Pick<FaultPlan, 'core'> {
-  const random = createRandom(hash32(seed, 0xc03e));
-  const lostMax = Math.floor((votersFor(peers) - 1) / 2);
-  const leaving = classes.includes('leave') || classes.includes('replace');
-  if (lostMax < 1 || leaving || !random.chance(1, 2)) return {};
-  const core = Array.from({ length: peers }, (_, i) => i + 1);
-  for (let n = random.between(1, lostMax); n > 0; n -= 1) core.splice(random.below(core.length), 1);
-  return { core };
-}
+export { drawCore } from '../faults/core.ts';
 
 /** To be called once the plan's faults are scheduled: their ends come first. */
 export function scheduleCore(world: World): void {

@@ -2,39 +2,39 @@
 // process: one life of a peer after the other. What always holds: an event is delivered only to the life that
 // it was meant for; a paused process gets what came meanwhile in the order in which it came.
 
-import { assert } from '../cluster/assert.ts';
-import { nodeName, peerId, resourceName } from '../cluster/ids.ts';
-import type { PeerId } from '../cluster/ids.ts';
-import { bootstrapRecovery } from '../cluster/log/log.ts';
-import type { LogMember } from '../cluster/protocol/log.ts';
-import { secretFromToken } from '../cluster/join.ts';
+import { assert } from '../../cluster/assert.ts';
+import { nodeName, peerId, resourceName } from '../../cluster/ids.ts';
+import type { PeerId } from '../../cluster/ids.ts';
+import { bootstrapRecovery } from '../../cluster/log/log.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
+import { secretFromToken } from '../../cluster/join.ts';
 import type {
   ContainersPort, DiskPort, DiskRecovery, NetworkPort, OncePort, PeerEvent, Ports,
-} from '../cluster/ports.ts';
-import { createRandom, hash32 } from '../cluster/random.ts';
-import { createPeer } from '../actors/peer.ts';
-import type { Lifecycle, Peer } from '../actors/peer.ts';
-import type { PeerConfig } from '../actors/core/core.ts';
+} from '../../cluster/ports.ts';
+import { createRandom, hash32 } from '../../cluster/random.ts';
+import { createPeer } from '../../actors/peer.ts';
+import type { Lifecycle, Peer } from '../../actors/peer.ts';
+import type { PeerConfig } from '../../actors/core/core.ts';
 import type { Canary } from './canary.ts';
 import { spoilDisk } from './canary.ts';
-import type { Checker } from './check/checker.ts';
-import type { Fault, FaultPlan } from './faults.ts';
+import type { Checker } from '../check/checker.ts';
+import type { Fault, FaultPlan } from '../faults/plan.ts';
 import { createFuse, fused } from './fuse.ts';
 import type { Fuse } from './fuse.ts';
-import type { SimScheduler } from './heap.ts';
-import { createClients } from './ports/clients.ts';
-import type { SimClients } from './ports/clients.ts';
-import { createClock, worldEpochMs } from './ports/clock.ts';
-import type { SimClock } from './ports/clock.ts';
-import { createSimContainers, createSimHost } from './ports/containers.ts';
-import type { SimHost } from './ports/containers.ts';
-import { createDisk } from './ports/disk.ts';
-import type { SimDisk } from './ports/disk.ts';
-import type { SimNetwork } from './ports/network.ts';
-import type { SimTrace } from './ports/trace.ts';
-import { createSimOutbound } from './ports/outbound.ts';
-import { createTraffic } from './ports/traffic.ts';
-import type { SimTraffic } from './ports/traffic.ts';
+import type { SimScheduler } from '../ports/heap.ts';
+import { createClients } from '../ports/clients.ts';
+import type { SimClients } from '../ports/clients.ts';
+import { createClock, worldEpochMs } from '../ports/clock.ts';
+import type { SimClock } from '../ports/clock.ts';
+import { createSimContainers, createSimHost } from '../ports/containers.ts';
+import type { SimHost } from '../ports/containers.ts';
+import { createDisk } from '../ports/disk.ts';
+import type { SimDisk } from '../ports/disk.ts';
+import type { SimNetwork } from '../ports/network.ts';
+import type { SimTrace } from '../ports/trace.ts';
+import { createSimOutbound } from '../ports/outbound.ts';
+import { createTraffic } from '../ports/traffic.ts';
+import type { SimTraffic } from '../ports/traffic.ts';
 import type { Witness } from './witness.ts';
 
 export interface Machine {

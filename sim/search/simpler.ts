@@ -2,8 +2,8 @@
 // shorter run, faults that strike fewer. What always holds: what is made is a plan that could have been
 // drawn or edited: its faults name peers that are there, and are over by `healMs`.
 
-import type { Fault, FaultPlan } from './faults.ts';
-import { trueClock } from './ports/clock.ts';
+import type { Fault, FaultPlan } from '../faults/plan.ts';
+import { trueClock } from '../ports/clock.ts';
 
 /** With fewer peers nothing can be lost for good, and none can be spared. */
 const peersMinToLose = 3;

@@ -1,6 +1,6 @@
 // Marks that a peer's note of itself tells.
 
-import type { Note } from '../ports/trace.ts';
+import type { Note } from '../../ports/trace.ts';
 import type { MarkName } from './names.ts';
 
 /** By `area/what`. */

@@ -3,9 +3,9 @@
 // seed that kills its worker, never ends, or makes the simulator throw, is counted under `worker-died`,
 // `worker-stuck` or `worker-threw`, a failure like any other.
 
-import type { Canary } from './canary.ts';
-import type { FaultPlan } from './faults.ts';
-import type { MarkCounts, MarkName } from './marks.ts';
+import type { Canary } from '../world/canary.ts';
+import type { FaultPlan } from '../faults/plan.ts';
+import type { MarkCounts, MarkName } from '../check/marks.ts';
 import { JobLost } from './worker.ts';
 import type { Job, Outcome, Worker } from './worker.ts';
 

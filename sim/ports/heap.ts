@@ -2,8 +2,8 @@
 // the same time, what was scheduled first. Nothing in a simulated world happens but by an event of this heap.
 // What always holds: time never goes back; a cancelled event never runs.
 
-import { assert } from '../cluster/assert.ts';
-import { Heap } from '../cluster/heap.ts';
+import { assert } from '../../cluster/assert.ts';
+import { Heap } from '../../cluster/heap.ts';
 
 /** What a simulated port may do with time. */
 export interface SimScheduler {

@@ -1,9 +1,9 @@
 // Marks that a committed change of an object tells.
 
-import { resources } from '../../cluster/objects/objects.ts';
-import type { Condition, Node, Pod } from '../../cluster/objects/types.ts';
-import { splitKey } from '../../cluster/ids.ts';
-import type { Change } from '../../cluster/state/types.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Condition, Node, Pod } from '../../../cluster/objects/types.ts';
+import { splitKey } from '../../../cluster/ids.ts';
+import type { Change } from '../../../cluster/state/types.ts';
 import type { MarkName } from './names.ts';
 
 /** Null for most. */

@@ -4,15 +4,15 @@
 // outcome or by the loss of its worker; a lost worker takes no more jobs.
 
 import { fork } from 'node:child_process';
-import type { Canary } from './canary.ts';
-import type { Violation } from './check/oracle.ts';
+import type { Canary } from '../world/canary.ts';
+import type { Violation } from '../check/oracle.ts';
 import { recordPlan } from './determinism.ts';
 import type { Recording, Window } from './determinism.ts';
-import type { FaultPlan } from './faults.ts';
-import { mainFile } from './launch.ts';
-import type { Launch } from './launch.ts';
-import type { MarkCounts } from './marks.ts';
-import { runPlan } from './run.ts';
+import type { FaultPlan } from '../faults/plan.ts';
+import { mainFile } from '../mutants/launch.ts';
+import type { Launch } from '../mutants/launch.ts';
+import type { MarkCounts } from '../check/marks.ts';
+import { runPlan } from '../run.ts';
 
 export interface Job {
   readonly plan: FaultPlan;

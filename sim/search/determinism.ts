@@ -4,10 +4,10 @@
 // holds: runs that are said to be the same had the same events in the same order, and the same states at the
 // end.
 
-import { hashText } from '../cluster/random.ts';
-import { eventText } from './report.ts';
-import { runPlan } from './run.ts';
-import { createRollingHash } from './world.ts';
+import { hashText } from '../../cluster/random.ts';
+import { eventText } from '../report.ts';
+import { runPlan } from '../run.ts';
+import { createRollingHash } from '../world/world.ts';
 import type { Job } from './worker.ts';
 
 /** Events by number, from 1; both ends included. */

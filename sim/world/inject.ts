@@ -3,15 +3,15 @@
 // be on its way, and who lost its disk may still be joining; a machine that several faults keep down starts
 // when the last of them is over; a fault ends on the machine that it began on, whoever is in its place then.
 
-import { unreachable } from '../cluster/assert.ts';
-import { hash32 } from '../cluster/random.ts';
-import type { Fault, FaultOf } from './faults.ts';
+import { unreachable } from '../../cluster/assert.ts';
+import { hash32 } from '../../cluster/random.ts';
+import type { Fault, FaultOf } from '../faults/plan.ts';
 import { bringBack, takeOut } from './leaving.ts';
 import { changesOf } from './links.ts';
 import { destroy, leaderOf, mayLeave, misdirect, replace, rot, seeItIn, wipe } from './losing.ts';
 import { driftOf, jumpClock, move } from './machine.ts';
 import type { Machine } from './machine.ts';
-import { noFaults } from './ports/containers.ts';
+import { noFaults } from '../ports/containers.ts';
 import { diskFailure } from './world.ts';
 import type { World } from './world.ts';
 

@@ -6,8 +6,8 @@
 
 import { ddmin } from './ddmin.ts';
 import type { FirstFailing } from './ddmin.ts';
-import { checkPlan, PlanError } from './faults/check.ts';
-import type { FaultPlan } from './faults.ts';
+import { checkPlan, PlanError } from '../faults/check.ts';
+import type { FaultPlan } from '../faults/plan.ts';
 import { lists, plainer, withoutPeer } from './simpler.ts';
 import type { Job, Outcome } from './worker.ts';
 

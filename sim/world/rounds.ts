@@ -2,12 +2,12 @@
 // whether the views of the gossip plane agree once the world is well. What always holds: rounds only look; a
 // run with them and the same run without them have one hash.
 
-import type { Machine } from '../machine.ts';
-import type { World } from '../world.ts';
-import { convergenceMs } from './gossip.ts';
-import type { Expected } from './gossip.ts';
-import { createOverdueOracle } from './overdue.ts';
-import type { Tended } from './overdue.ts';
+import type { Machine } from './machine.ts';
+import type { World } from './world.ts';
+import { convergenceMs } from '../check/gossip.ts';
+import type { Expected } from '../check/gossip.ts';
+import { createOverdueOracle } from '../check/overdue.ts';
+import type { Tended } from '../check/overdue.ts';
 
 const everyMs = 1_000;
 const measureEveryMs = 10_000;

@@ -10,8 +10,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { BadInput, provenance, readJson, writeJson } from './artefact.ts';
-import type { MarkCounts, MarkName } from './marks.ts';
+import { BadInput, provenance, readJson, writeJson } from '../artefact.ts';
+import type { MarkCounts, MarkName } from '../check/marks.ts';
 import type { Outcome } from './worker.ts';
 
 export interface CampaignRecord {
@@ -105,7 +105,7 @@ function readStored(path: string): Stored {
 }
 
 /** What only looks at runs, or changes them on purpose. */
-const beside = /^.sim.(cli.|mutants.|page.|record\.ts$)/;
+const beside = /^.sim.(cli.|mutants.|page.|search.record\.ts$)/;
 const ofOracles = /^.sim.check./;
 
 /** The code and the oracles that runs are made of now, short enough for a page: `9d3b5f7a+2f718d50`. */
@@ -116,7 +116,7 @@ export function codeName(): string {
 
 /** Of all files that a run is made of, by their names and contents. */
 function codeHashes(): Pick<Subject, 'code' | 'oracles'> {
-  const root = join(dirname(fileURLToPath(import.meta.url)), '..');
+  const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
   const code = createHash('sha256'), oracles = createHash('sha256');
   for (const folder of ['actors', 'cluster', 'sim']) {
     const files = readdirSync(join(root, folder), { recursive: true, withFileTypes: true })

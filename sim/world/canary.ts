@@ -1,14 +1,14 @@
 // Canaries: bugs put into one run on purpose, so that it is known that the oracles sing.
 // They are made of the simulator's own ports; the core has no switch for any of them.
 
-import type { KubeObject } from '../cluster/objects/types.ts';
-import type { ObjectKey } from '../cluster/ids.ts';
-import { place } from '../cluster/state/indexes.ts';
-import { everything } from '../cluster/state/query.ts';
-import { contentsOf, moveOn } from '../cluster/state/state.ts';
-import type { DiskEvent, DiskPort } from '../cluster/ports.ts';
-import type { State } from '../cluster/state/state.ts';
-import type { SimScheduler } from './heap.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
+import type { ObjectKey } from '../../cluster/ids.ts';
+import { place } from '../../cluster/state/indexes.ts';
+import { everything } from '../../cluster/state/query.ts';
+import { contentsOf, moveOn } from '../../cluster/state/state.ts';
+import type { DiskEvent, DiskPort } from '../../cluster/ports.ts';
+import type { State } from '../../cluster/state/state.ts';
+import type { SimScheduler } from '../ports/heap.ts';
 
 /** Name → what goes wrong, and the oracle that should say so. */
 export const canaries = {

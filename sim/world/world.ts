@@ -2,36 +2,36 @@
 // the oracles look. What always holds: a world is a function of its plan; the trace hash is over every event
 // that was delivered, so two runs with one hash were one run.
 
-import { assert } from '../cluster/assert.ts';
-import { votersFor } from '../cluster/log/voters.ts';
-import type { LogMember } from '../cluster/protocol/log.ts';
-import type { PeerEvent } from '../cluster/ports.ts';
-import { toldReason } from '../actors/peer.ts';
-import { leftReason } from '../actors/membership/departures.ts';
-import { digestOf } from '../cluster/state/digest.ts';
-import { createRandom, hash32, hashText } from '../cluster/random.ts';
+import { assert } from '../../cluster/assert.ts';
+import { votersFor } from '../../cluster/log/voters.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
+import type { PeerEvent } from '../../cluster/ports.ts';
+import { toldReason } from '../../actors/peer.ts';
+import { leftReason } from '../../actors/membership/departures.ts';
+import { digestOf } from '../../cluster/state/digest.ts';
+import { createRandom, hash32, hashText } from '../../cluster/random.ts';
 import { spoilState } from './canary.ts';
 import type { Canary } from './canary.ts';
-import { createChecker } from './check/checker.ts';
-import type { Checker } from './check/checker.ts';
-import type { DiskView } from './check/log.ts';
-import type { Report, Violation } from './check/oracle.ts';
-import type { Fault, FaultPlan } from './faults.ts';
-import { createHeap } from './heap.ts';
-import type { SimHeap } from './heap.ts';
+import { createChecker } from '../check/checker.ts';
+import type { Checker } from '../check/checker.ts';
+import type { DiskView } from '../check/log.ts';
+import type { Report, Violation } from '../check/oracle.ts';
+import type { Fault, FaultPlan } from '../faults/plan.ts';
+import { createHeap } from '../ports/heap.ts';
+import type { SimHeap } from '../ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
 import { boot, createMachine, halt } from './machine.ts';
 import type { Life, Machine, MachineWorld } from './machine.ts';
-import { DiskDamage } from './ports/disk/damage.ts';
-import { diskFull } from './ports/disk.ts';
-import { notTaken } from './ports/clients.ts';
-import type { Ears, SimRequest } from './ports/clients.ts';
-import { createNetwork } from './ports/network.ts';
-import type { SimNetwork } from './ports/network.ts';
-import { createOnce } from './ports/once.ts';
-import { createTrace } from './ports/trace.ts';
-import type { Note, SimTrace } from './ports/trace.ts';
+import { DiskDamage } from '../ports/disk/damage.ts';
+import { diskFull } from '../ports/disk.ts';
+import { notTaken } from '../ports/clients.ts';
+import type { Ears, SimRequest } from '../ports/clients.ts';
+import { createNetwork } from '../ports/network.ts';
+import type { SimNetwork } from '../ports/network.ts';
+import { createOnce } from '../ports/once.ts';
+import { createTrace } from '../ports/trace.ts';
+import type { Note, SimTrace } from '../ports/trace.ts';
 import type { Witness } from './witness.ts';
 
 export interface World {

@@ -13,10 +13,10 @@ import { canonicalText } from '../../cluster/canonical.ts';
 import { everything, list } from '../../cluster/state/query.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { State } from '../../cluster/state/state.ts';
-import type { FaultPlan } from '../faults.ts';
+import type { FaultPlan } from '../faults/plan.ts';
 import { trueClock } from '../ports/clock.ts';
-import { createWorld } from '../world.ts';
-import type { World } from '../world.ts';
+import { createWorld } from './world.ts';
+import type { World } from './world.ts';
 
 /** Runs the world until all is as desired; null: it never was, and why is reported in that world. */
 export type Settle = (world: World, untilMs: number) => number | null;

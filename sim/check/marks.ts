@@ -5,18 +5,18 @@
 // What always holds: recognising changes nothing in a run and judges nothing. A mark whose state can't come
 // about any more, because the core has changed, is taken out of the list: a campaign that misses one fails.
 
-import type { PeerId } from '../cluster/ids.ts';
-import type { LogMember } from '../cluster/protocol/log.ts';
-import type { DiskWrite } from '../cluster/ports.ts';
-import type { Applied, Change } from '../cluster/state/types.ts';
-import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './check/frames.ts';
+import type { PeerId } from '../../cluster/ids.ts';
+import type { LogMember } from '../../cluster/protocol/log.ts';
+import type { DiskWrite } from '../../cluster/ports.ts';
+import type { Applied, Change } from '../../cluster/state/types.ts';
+import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './frames.ts';
 import { markOfChange } from './marks/objects.ts';
 import { markOfNote } from './marks/notes.ts';
 import { marks } from './marks/names.ts';
 import type { MarkName } from './marks/names.ts';
 import { createRoleMarks } from './marks/roles.ts';
 import type { RoleMarks } from './marks/roles.ts';
-import type { Note } from './ports/trace.ts';
+import type { Note } from '../ports/trace.ts';
 
 export { marks };
 export type { MarkName };
