@@ -3,6 +3,7 @@
 
 import type { PodSpec, PodTemplateSpec, Toleration } from '../../objects/types.ts';
 import { validateContainers } from './containervalidate.ts';
+import { validatePodDns } from './dnsvalidate.ts';
 import {
   labelKeyErrors, labelValueErrors, nameErrors, validateAnnotations, validateLabels,
 } from './names.ts';
@@ -19,6 +20,7 @@ export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: stri
   oneOf(errors, `${path}.restartPolicy`, spec.restartPolicy, ['Always', 'OnFailure', 'Never']);
   const dnsPolicies = ['ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'];
   oneOf(errors, `${path}.dnsPolicy`, spec.dnsPolicy, dnsPolicies);
+  validatePodDns(errors, spec, path);
   nonNegative(errors, `${path}.terminationGracePeriodSeconds`, spec.terminationGracePeriodSeconds);
   validateLabels(errors, `${path}.nodeSelector`, spec.nodeSelector);
   validateSpecNames(errors, spec, path);

@@ -47,13 +47,9 @@ export const refusedInContainer: readonly Refused[] = [
 
 export const refusedInPodSpec: readonly Refused[] = [
   no('affinity'),
-  no('dnsConfig'),
-  only('dnsPolicy', 'ClusterFirstWithHostNet', 'Default', 'None'),
-  no('hostAliases'),
   no('hostIPC'),
   no('hostPID'),
   no('hostUsers', true),
-  no('hostnameOverride'),
   no('imagePullSecrets'),
   no('os.name', 'linux'),
   no('overhead'),
@@ -70,8 +66,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   no('securityContext.supplementalGroupsPolicy', 'Merge'),
   no('securityContext.sysctls'),
   no('securityContext.windowsOptions'),
-  no('setHostnameAsFQDN'),
-  no('subdomain'),
   no('topologySpreadConstraints'),
   no('volumes'),
 ];
