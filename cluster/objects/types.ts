@@ -3,6 +3,7 @@
 // Objects are immutable once stored: whoever changes one makes a new one.
 
 import type { PodPlacement } from './placement-types.ts';
+import type { ContainerLifecycle, ResourceFieldRef } from './lifecycle-types.ts';
 
 export interface OwnerReference {
   readonly apiVersion: string; readonly kind: string; readonly name: string; readonly uid: string;
@@ -82,10 +83,11 @@ export interface EnvVar {
     readonly configMapKeyRef?: { readonly name: string; readonly key: string; readonly optional?: boolean };
     readonly secretKeyRef?: { readonly name: string; readonly key: string; readonly optional?: boolean };
     readonly fieldRef?: { readonly apiVersion?: string; readonly fieldPath: string };
+    readonly resourceFieldRef?: ResourceFieldRef;
   };
 }
 
-export interface Container {
+export interface Container extends ContainerLifecycle {
   readonly name: string; readonly image: string;
   readonly command?: readonly string[]; readonly args?: readonly string[]; readonly workingDir?: string;
   readonly ports?: readonly {
@@ -117,6 +119,7 @@ interface CommonSecurityContext {
 
 export interface PodSecurityContext extends CommonSecurityContext {
   readonly fsGroup?: number; readonly supplementalGroups?: readonly number[];
+  readonly sysctls?: readonly { readonly name: string; readonly value: string }[];
 }
 
 export interface ContainerSecurityContext extends CommonSecurityContext {
@@ -132,7 +135,8 @@ export interface PodSpec extends PodPlacement {
   readonly containers: readonly Container[];
   readonly initContainers?: readonly Container[];
   readonly ephemeralContainers?: readonly EphemeralContainer[];
-  readonly shareProcessNamespace?: boolean;
+  readonly shareProcessNamespace?: boolean; readonly hostPID?: boolean; readonly hostIPC?: boolean;
+  readonly readinessGates?: readonly { readonly conditionType: string }[];
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly terminationGracePeriodSeconds?: number;
   readonly nodeName?: string;

@@ -55,6 +55,8 @@ export interface SandboxSpec {
   readonly attempt: number;
   readonly hostname: string;
   readonly hostNetwork: boolean;
+  /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */
+  readonly sysctls?: Readonly<Record<string, string>>;
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number;
     readonly protocol: 'TCP' | 'UDP';
     readonly hostIP: string }[];
@@ -82,6 +84,11 @@ export interface ContainerSpec {
   readonly security?: ContainerSecurity;
   /** The container or the sandbox whose process namespace it shares; absent: it has one of its own. */
   readonly processesOf?: string;
+  /** It shares the host's process or IPC namespace instead. */
+  readonly hostPID?: true;
+  readonly hostIPC?: true;
+  /** From -1000 to 1000. When the host runs out of memory, the kernel kills the highest score first. */
+  readonly oomScoreAdj?: number;
   /** Where the program leaves its last words, read when it has ended; absent: none are looked for. */
   readonly terminationMessagePath?: string;
   /** `FallbackToLogsOnError`: where it left none and failed, the end of its log is taken. */

@@ -1,6 +1,9 @@
 // Optional ports to the node's operating system, used by agents. A peer runs without any of them.
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
+import type { PressurePort, PressureReading } from './pressure.ts';
+import type { ProbeResult, ProbesPort } from './probes.ts';
+
 /** A port's methods, and the events that its adapter delivers (`never` if it has none). */
 export interface HostContract<Port, Event> {
   readonly port: Port;
@@ -9,6 +12,8 @@ export interface HostContract<Port, Event> {
 
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
+  readonly probes: HostContract<ProbesPort, ProbeResult>;
+  readonly pressure: HostContract<PressurePort, PressureReading>;
 }
 
 export type HostPortName = keyof HostContracts;

@@ -3,10 +3,13 @@
 // Source: Kubernetes documentation, "Define dependent environment variables" and "Service".
 // What always holds: a reference that can't be resolved and is not optional gives an error that names it.
 
-import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { decodeBase64 } from '../../../cluster/api/resources/base64.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Container, EnvVar, Pod, Service } from '../../../cluster/objects/types.ts';
+import type { NodeCapacity } from '../../services.ts';
+import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
+import { resourceValue } from './resource-field.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;
@@ -14,6 +17,7 @@ export interface EnvPlace {
   readonly hostIP: string;
   readonly nodeName: string;
   readonly lookup: Lookup;
+  readonly allocatable?: NodeCapacity;
 }
 
 export interface Environment {
@@ -32,6 +36,9 @@ export function containerEnv(container: Container, place: EnvPlace): EnvResult {
   const failed = addFromSources(own, container, place) ?? addOwn(own, container, place, services);
   if (failed !== null) return { ok: false, message: failed };
   for (const [name, value] of services) if (!own.has(name)) own.set(name, value);
+  for (const [name, value] of own) {
+    if (value.includes('\0')) return { ok: false, message: unfitValue(name, 'contains a NUL byte') };
+  }
   let bytes = 0;
   for (const [name, value] of own) bytes += name.length + value.length + 2;
   if (bytes > limits.containerEnvBytesMax) {
@@ -49,6 +56,19 @@ export function containerEnv(container: Container, place: EnvPlace): EnvResult {
   };
 }
 
+/** Null if the bytes aren't UTF-8: runtimes take variables as text and would change them. */
+function secretText(base64: string): string | null {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(decodeBase64(base64) ?? undefined);
+  } catch {
+    return null;
+  }
+}
+
+/** Never quotes the value, which may be a secret. */
+const unfitValue = (name: string, problem: string): string =>
+  `the value of environment variable "${name}" ${problem}; mount binary data as a volume instead`;
+
 /** `envFrom`, in order; a later source wins. Returns an error message, or null. */
 function addFromSources(own: Map<string, string>, container: Container, place: EnvPlace): string | null {
   const namespace = place.pod.metadata.namespace ?? '';
@@ -65,7 +85,10 @@ function addFromSources(own: Map<string, string>, container: Container, place: E
     for (const key of Object.keys(found.data ?? {}).sort()) {
       const name = prefix + key, data = found.data?.[key] ?? '';
       // A name the kernel could not carry is skipped, as in Kubernetes.
-      if (/^[^=\0]+$/.test(name)) own.set(name, isSecret ? decodeBase64Text(data) ?? '' : data);
+      if (!/^[^=\0]+$/.test(name)) continue;
+      const text = isSecret ? secretText(data) : data;
+      if (text === null) return unfitValue(name, 'is not valid UTF-8');
+      own.set(name, text);
     }
   }
   return null;
@@ -75,7 +98,7 @@ function addOwn(
   own: Map<string, string>, container: Container, place: EnvPlace, services: ReadonlyMap<string, string>,
 ): string | null {
   for (const variable of container.env ?? []) {
-    const got = valueOf(variable, place);
+    const got = valueOf(variable, container, place);
     if ('error' in got) return got.error;
     // An optional reference to nothing leaves the variable out.
     if (got.value === null) continue;
@@ -88,7 +111,7 @@ function addOwn(
 
 type Value = { readonly value: string | null } | { readonly error: string };
 
-function valueOf(variable: EnvVar, place: EnvPlace): Value {
+function valueOf(variable: EnvVar, container: Container, place: EnvPlace): Value {
   const from = variable.valueFrom;
   const namespace = place.pod.metadata.namespace ?? '';
   if (from?.configMapKeyRef !== undefined) {
@@ -100,10 +123,17 @@ function valueOf(variable: EnvVar, place: EnvPlace): Value {
     const { name, key, optional } = from.secretKeyRef;
     const object = place.lookup.secret(namespace, name);
     const data = object?.data?.[key];
-    const text = data === undefined ? undefined : decodeBase64Text(data) ?? '';
+    const text = data === undefined ? undefined : secretText(data);
+    if (text === null) return { error: unfitValue(variable.name, 'is not valid UTF-8') };
     return keyOf('Secret', namespace, name, key, object === null ? null : text, optional);
   }
   if (from?.fieldRef !== undefined) return fieldValue(from.fieldRef.fieldPath, place);
+  if (from?.resourceFieldRef !== undefined && place.allocatable !== undefined) {
+    const wanted = from.resourceFieldRef.containerName || container.name;
+    const source = containersOf(place.pod).find(({ name }) => name === wanted);
+    if (source === undefined) return { error: `container ${wanted} not found` };
+    return { value: resourceValue(from.resourceFieldRef, source, place.allocatable) };
+  }
   if (from !== undefined && Object.keys(from).length > 0) {
     const source = Object.keys(from).sort()[0];
     return { error: `valueFrom.${source} of "${variable.name}" is not supported by Shoal` };

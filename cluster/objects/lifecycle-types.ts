@@ -1,0 +1,42 @@
+// Probes, lifecycle hooks and the other pod fields that control how containers start and stop.
+
+export interface HttpGetAction {
+  /** A number, or the name of one of the container's ports. */
+  readonly port: number | string;
+  readonly host?: string;
+  readonly path?: string;
+  readonly scheme?: 'HTTP' | 'HTTPS';
+  readonly httpHeaders?: readonly { readonly name: string; readonly value: string }[];
+}
+
+/** What a probe or hook does. Exactly one field is set: `grpc` only in probes, `sleep` only in hooks. */
+export interface Handler {
+  readonly exec?: { readonly command: readonly string[] };
+  readonly httpGet?: HttpGetAction;
+  readonly tcpSocket?: { readonly port: number | string; readonly host?: string };
+  readonly grpc?: { readonly port: number; readonly service?: string };
+  readonly sleep?: { readonly seconds: number };
+}
+
+export interface Probe extends Handler {
+  readonly initialDelaySeconds?: number;
+  readonly periodSeconds?: number;
+  readonly timeoutSeconds?: number;
+  readonly successThreshold?: number;
+  readonly failureThreshold?: number;
+  readonly terminationGracePeriodSeconds?: number;
+}
+
+export interface ContainerLifecycle {
+  readonly startupProbe?: Probe;
+  readonly readinessProbe?: Probe;
+  readonly livenessProbe?: Probe;
+  readonly lifecycle?: { readonly postStart?: Handler; readonly preStop?: Handler };
+}
+
+export interface ResourceFieldRef {
+  /** For example `limits.cpu` or `requests.memory`. */
+  readonly resource: string;
+  readonly containerName?: string;
+  readonly divisor?: string;
+}
