@@ -1,27 +1,30 @@
 // The composition root: one peer out of its ports, its settings and what its disk gave back. The real world
 // and the simulator make peers with this same function and differ only in the ports.
-//
-// The life of a peer is a machine: recovering (its new incarnation is not durable yet) → joining (no member
-// yet) → following (a member whose state is not known to be caught up) → running → stopped.
-// What always holds: nothing is sent before the incarnation is durable; pods run only once the state is
-// caught up; after `stopped` nothing happens any more.
 
-import { setup } from 'xstate';
-import { unreachable } from '../cluster/assert.ts';
-import { revision } from '../cluster/ids.ts';
 import type { PeerId, Term } from '../cluster/ids.ts';
-import { limits } from '../cluster/limits.ts';
 import type { LogDescription } from '../cluster/log/log.ts';
 import type { DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
-import { createState } from '../cluster/state/state.ts';
 import type { State } from '../cluster/state/state.ts';
-import { decodeState } from '../cluster/state/snapshot.ts';
+import { createAgents } from './agents/agents.ts';
+import { createHostCalls } from './agents/host.ts';
+import { createRuntimeCalls } from './agents/runtime.ts';
+import { createCallouts } from './core/callouts.ts';
 import { createCore } from './core/core.ts';
 import type { PeerConfig } from './core/core.ts';
-import { createParts } from './peer/parts.ts';
-import { incarnationFact } from './core/runs.ts';
-import type { PeerStatus } from './serving/status.ts';
+import { incarnationAfter, recoveredState } from './core/restart.ts';
+import { createDispatcher } from './dispatch.ts';
+import { createLeadership } from './leader/leadership.ts';
+import { createFounding } from './membership/founding.ts';
+import { createMembership } from './membership/membership.ts';
+import type { Membership } from './membership/membership.ts';
+import { createServices } from './peer-services.ts';
+import { phases } from './phases.ts';
+import { createCatchUp } from './replication/catch-up.ts';
+import { createReplication } from './replication/replication.ts';
+import type { Replication } from './replication/replication.ts';
+import type { PeerStatus } from './replication/status.ts';
 import { startRoot } from './root.ts';
+import { createApiServer } from './serving/api-server.ts';
 
 /** Why a peer stops that was told to. */
 export const toldReason = 'it was told to stop';
@@ -52,21 +55,6 @@ export interface Peer {
   stop(reason?: string): void;
 }
 
-type PhaseEvent = { readonly type: 'durable' | 'member' | 'caught-up' } | { readonly type: 'stop' };
-
-/** The phases of a peer's life; what happens in them is in `peer/parts.ts`. */
-const phases = setup({ types: { events: {} as PhaseEvent } }).createMachine({
-  id: 'peer',
-  initial: 'recovering',
-  states: {
-    recovering: { on: { durable: 'joining', stop: 'stopped' } },
-    joining: { on: { member: 'following', stop: 'stopped' } },
-    following: { on: { 'caught-up': 'running', stop: 'stopped' } },
-    running: { on: { stop: 'stopped' } },
-    stopped: { type: 'final' },
-  },
-});
-
 export function createPeer(
   ports: Ports, config: PeerConfig, recovery: DiskRecovery, lifecycle: (event: Lifecycle) => void,
 ): Peer {
@@ -74,64 +62,93 @@ export function createPeer(
     incarnationAfter(recovery, ports.clock.wallMs()));
   const phase = startRoot(phases, { id: 'peer', clock: timers.actorClock });
   const phaseNow = (): string => String(phase.snapshot().value);
-  const parts = createParts(core, timers, recovery, {
-    phase: phaseNow,
-    member() {
-      phase.send({ type: 'member' });
-      lifecycle({ type: 'member' });
+  let stopped = false;
+
+  // Each subsystem calls those created before it directly, and reports to the later ones through hooks.
+  const replication: Replication = createReplication(core, recovery, {
+    membership: () => membership.listener,
+    applied(applied) {
+      api.applied(applied);
+      agents.applied(applied);
+      leadership.applied(applied);
+      agents.reviewReadiness();
     },
-    caughtUp() {
-      phase.send({ type: 'caught-up' });
-      lifecycle({ type: 'caught-up' });
+    replaced(changes) {
+      api.replaced();
+      // Only a peer that no longer leads installs a snapshot.
+      leadership.lead(null);
+      agents.replaced(changes);
     },
-    durable: () => lifecycle({ type: 'durable' }),
-    leads: (leads, term) => lifecycle({ type: 'leader', leads, term }),
+    leading: (term) => leadership.lead(term),
+    liveness,
+    heartbeat: (peer) => leadership.liveness(peer),
+    node: () => ({ ...agents.kubelet.ready(), ...agents.kubelet.free() }),
+    failed: stop,
+  });
+  const membership: Membership = createMembership(core, replication, recovery.log.snapshot.members, {
+    isMember: () => phaseNow() === 'following' || phaseNow() === 'running',
+    clusterId: () => founding.clusterId(),
+    admitted() {
+      advance('member');
+      catchUp.start();
+    },
+    gone: liveness,
     stop,
   });
-  let stopped = false;
+  const calls = { runtime: createRuntimeCalls(core), host: createHostCalls(core), callouts: createCallouts(core) };
+  const services = createServices(core, timers.actorClock, { replication, membership, ...calls });
+  const founding = createFounding(core, services);
+  const agents = createAgents(services, replication.gossip.beatNow);
+  const leadership = createLeadership(services, (term) => {
+    lifecycle({ type: 'leader', leads: term !== null, term: term ?? replication.term() });
+    founding.leads(term);
+  });
+  const api = createApiServer(core, {
+    replication, membership, kubelet: agents.kubelet, callouts: calls.callouts, phase: phaseNow,
+    runtimeMetrics: calls.runtime.families, leaderFigures: leadership.figures,
+  });
+  const catchUp = createCatchUp(core, replication, {
+    caughtUp() {
+      advance('caught-up');
+      membership.joining.stop();
+      agents.start();
+    },
+    durable: () => lifecycle({ type: 'durable' }),
+  });
+  const dispatch = createDispatcher(core, { timers, replication, catchUp, membership, api, agents, ...calls });
+
+  function liveness(peer: PeerId): void {
+    agents.liveness(peer);
+    leadership.liveness(peer);
+  }
+
+  function advance(type: 'member' | 'caught-up'): void {
+    phase.send({ type });
+    lifecycle({ type });
+  }
+
+  function begin(): void {
+    phase.send({ type: 'durable' });
+    const isMember = membership.isOnRecord();
+    if (isMember) advance('member');
+    else if (config.join !== null) lifecycle({ type: 'joining', address: config.join.address });
+    else return stop('this peer is no member of a cluster, and was not told how to join one');
+    replication.start();
+    if (isMember) catchUp.start();
+    // A log that is not caught up may list only members that are gone by now. Joining again gets a current list.
+    if (!isMember || !replication.log.isCaughtUp()) membership.joining.start();
+  }
 
   function stop(reason: string): void {
     if (stopped) return;
     stopped = true;
     deferrals.clear();
     phase.send({ type: 'stop' });
-    parts.stop();
+    membership.joining.stop();
+    leadership.lead(null);
+    agents.stop();
+    core.trace('peer', 'workers-stopped', {});
     lifecycle({ type: 'stopped', reason });
-  }
-
-  function begin(): void {
-    phase.send({ type: 'durable' });
-    const { join } = config;
-    if (parts.isMember()) {
-      phase.send({ type: 'member' });
-      lifecycle({ type: 'member' });
-    } else if (join === null) {
-      return stop('this peer is no member of a cluster, and was not told how to join one');
-    } else {
-      lifecycle({ type: 'joining', address: join.address });
-    }
-    parts.begin();
-  }
-
-  function dispatch(event: PeerEvent): void {
-    switch (event.type) {
-      case 'timer': return timers.fire(event.key);
-      case 'fact-saved': return event.name === incarnationFact ? core.runs.saved() : undefined;
-      case 'persisted': case 'snapshot-saved': case 'disk-failed': return parts.disk(event);
-      case 'message': case 'feed': case 'join-message': case 'dialled': case 'disconnected':
-        return parts.network(event);
-      case 'request': case 'request-closed': case 'request-drained':
-      case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed':
-        return parts.clients(event);
-      case 'runtime-done': case 'runtime-failed': case 'container-changed': case 'container-gone':
-      case 'sandbox-changed': case 'sandbox-gone': case 'runtime-health': case 'log-chunk': case 'log-end':
-      case 'flow-output': case 'flow-taken': case 'flow-end':
-        return parts.containers(event);
-      case 'outbound-done': case 'outbound-head': case 'outbound-chunk': case 'outbound-end':
-        return parts.outbound(event);
-      case 'host': return parts.host(event);
-      default: return unreachable(event);
-    }
   }
 
   return {
@@ -143,38 +160,14 @@ export function createPeer(
       deferrals.drain();
     },
     state: () => core.state,
-    log: () => parts.log(),
-    status: () => parts.status(),
+    log: replication.log.describe,
+    status: api.status,
     phase: phaseNow,
     retire() {
       if (stopped) return;
-      parts.retire(() => stop(toldReason));
+      replication.retire(() => stop(toldReason));
       deferrals.drain();
     },
     stop: (reason = toldReason) => stop(reason),
   };
-}
-
-/**
- * Above all that the last run said: a refutation leaves at once, and a crash may come before it is on disk.
- * A peer with an empty disk may have had one before, under the same identity, and others remember its
- * incarnations and its commands: it begins at the time of day in milliseconds, for it neither starts nor
- * refutes rumours often enough to get ahead of it for long.
- */
-function incarnationAfter(recovery: DiskRecovery, wallMs: number): number {
-  const before = Number(recovery.facts[incarnationFact] ?? 0);
-  if (Number.isSafeInteger(before) && before > 0) return before + limits.refutationsUnsyncedMax;
-  return Math.max(1, Math.floor(wallMs));
-}
-
-/** The state as of the disk's snapshot; the log brings it further. */
-function recoveredState(recovery: DiskRecovery, once: Ports['once']): State {
-  if (recovery.snapshot === null) return createState();
-  const state = decodeState(recovery.snapshot, once);
-  if ('refusal' in state) throw new Error(`the snapshot on disk can't be used: ${state.refusal}`);
-  const { index } = recovery.log.snapshot;
-  if (state.revision !== revision(index)) {
-    throw new Error(`the snapshot on disk is of index ${state.revision}, its label says ${index}`);
-  }
-  return state;
 }

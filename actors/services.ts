@@ -11,6 +11,9 @@ import type { State } from '../cluster/state/state.ts';
 import type { Beat, Liveness } from '../cluster/protocol/gossip.ts';
 import type { RuntimeUsage } from '../cluster/usage.ts';
 import type { Callouts } from './core/callouts.ts';
+import type { ActorClock, NodeCapacity } from './core/core.ts';
+
+export type { ActorClock, NodeCapacity };
 
 /**
  * `Unavailable`: nobody could append it in time; `uncertain`: it may have been applied, or still be;
@@ -33,20 +36,6 @@ export type RuntimeResult =
       readonly usage?: RuntimeUsage;
     }
   | { readonly ok: false; readonly failure: RuntimeFailure };
-
-/** XState's clock interface, on the peer's own timers. */
-export interface ActorClock {
-  setTimeout(fn: (...args: unknown[]) => void, ms: number): unknown;
-  clearTimeout(id: unknown): void;
-  /** Whoever looks on: told of each state that an actor on this clock comes to, null for its end. */
-  readonly seen?: (id: string, state: string | null) => void;
-}
-
-/** What a machine offers to pods; the disk where its size is known. */
-export interface NodeCapacity {
-  readonly cpuMilli: number; readonly memoryBytes: number; readonly pods: number;
-  readonly ephemeralStorageBytes?: number;
-}
 
 export interface HostServices {
   readonly ports: HostPorts;

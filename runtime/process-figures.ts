@@ -2,7 +2,7 @@
 // where there is none.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import type { ProcessFigures } from '../actors/serving/metrics.ts';
+import type { ProcessFigures } from '../actors/core/core.ts';
 
 export function processFigures(): ProcessFigures {
   const { user, system } = process.cpuUsage(), { rss } = process.memoryUsage();

@@ -20,19 +20,33 @@ export interface Agents {
   replaced(changes: readonly Change[]): void;
   liveness(peer: PeerId): void;
   event(event: HostEvent): void;
+  /** Call after anything that may have changed whether this node can run pods. */
+  reviewReadiness(): void;
   stop(): void;
 }
 
-export function createAgents(services: PeerServices): Agents {
+/** `readinessChanged` lets the peer tell the leader without waiting for the next heartbeat. */
+export function createAgents(services: PeerServices, readinessChanged: () => void): Agents {
   const kubelet = createKubelet(services, createRecorder(services, 'kubelet', services.self.name));
   const agents: readonly Agent[] = [kubelet, ...agentFactories.flatMap((create) => create(services) ?? [])];
   let started = false;
+  let wasReady: boolean | null = null;
+
+  function reviewReadiness(): void {
+    const { ready } = kubelet.ready();
+    if (!started || ready === wasReady) return;
+    wasReady = ready;
+    readinessChanged();
+  }
+
   return {
     kubelet,
+    reviewReadiness,
     start() {
       if (started) return;
       started = true;
       for (const agent of agents) agent.start?.();
+      reviewReadiness();
     },
     applied(applied) {
       for (const { concerns, changes } of applied) {

@@ -11,8 +11,6 @@ import type { LogBounds } from '../../cluster/log/log.ts';
 import { alone } from '../../cluster/ports.ts';
 import type { OncePort, Ports } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
-import type { ActorClock, NodeCapacity } from '../services.ts';
-import type { ProcessFigures } from '../serving/metrics.ts';
 import { createRuns } from './runs.ts';
 import type { Runs } from './runs.ts';
 import { assert } from '../../cluster/assert.ts';
@@ -41,6 +39,30 @@ export interface PeerConfig {
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */
   readonly logBounds?: Partial<LogBounds>
     & { readonly logEntriesBeforeSnapshot?: number; readonly changesKept?: number };
+}
+
+/** XState's clock interface, on the peer's own timers. */
+export interface ActorClock {
+  setTimeout(fn: (...args: unknown[]) => void, ms: number): unknown;
+  clearTimeout(id: unknown): void;
+  /** Whoever looks on: told of each state that an actor on this clock comes to, null for its end. */
+  readonly seen?: (id: string, state: string | null) => void;
+}
+
+/** What a machine offers to pods; the disk where its size is known. */
+export interface NodeCapacity {
+  readonly cpuMilli: number; readonly memoryBytes: number; readonly pods: number;
+  readonly ephemeralStorageBytes?: number;
+}
+
+/** Of the process that the peer is, where it is one. Times in seconds, the start since the epoch. */
+export interface ProcessFigures {
+  readonly cpuSeconds: number;
+  readonly startedAtSeconds: number;
+  readonly residentBytes: number;
+  readonly virtualBytes: number | null;
+  readonly openFiles: number | null;
+  readonly openFilesMax: number | null;
 }
 
 export interface FoundingObject {

@@ -20,9 +20,9 @@ import type { Secret } from '../../cluster/objects/types.ts';
 import { keptAddresses } from '../../cluster/wire/log.ts';
 import { get } from '../../cluster/state/query.ts';
 import { answerTo } from './asking.ts';
-import type { Consensus, RoleView } from '../replication/consensus.ts';
+import type { RoleView } from '../replication/consensus.ts';
 import type { Core } from '../core/core.ts';
-import type { Spread } from '../replication/spread.ts';
+import type { Replication } from '../replication/replication.ts';
 import { createWishlist } from './wishlist.ts';
 import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
@@ -63,7 +63,7 @@ const transferMs = 2_000;
 /** Beats of its former run are over by then: it has spoken for itself, or was found to be silent. */
 const restMs = 5_000;
 
-export function createMembers(core: Core, consensus: Consensus, spread: Spread,
+export function createMembers(core: Core, consensus: Replication['log'], spread: Replication['gossip'],
   before: readonly LogMember[], hooks: MemberHooks): Members {
   const door = createDoor({ self: core.self, findToken: (id) => findToken(core, id) });
   /** What is wished of the leader, until the log shows it. */

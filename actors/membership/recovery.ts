@@ -6,7 +6,7 @@
 
 import { isQuorate } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
-import type { PeerStatus } from '../serving/status.ts';
+import type { PeerStatus } from '../replication/status.ts';
 
 export type Recovery =
   | { readonly members: readonly LogMember[] }

@@ -11,7 +11,7 @@ import type { SubmitOutcome } from '../services.ts';
 import type { Core } from '../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
 import { rotateTokenKeys } from './rotation.ts';
-import type { PeerStatus } from './status.ts';
+import type { PeerStatus } from '../replication/status.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;

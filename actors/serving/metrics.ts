@@ -12,8 +12,8 @@ import type { Family, Sample } from '../../cluster/metrics.ts';
 import { objectCounts } from '../../cluster/state/query.ts';
 import type { LeaderFigures } from '../leader/leader.ts';
 import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
-import type { Core } from '../core/core.ts';
-import type { PeerStatus } from './status.ts';
+import type { Core, ProcessFigures } from '../core/core.ts';
+import type { PeerStatus } from '../replication/status.ts';
 
 export interface MetricsSources {
   readonly status: () => PeerStatus;
@@ -21,16 +21,6 @@ export interface MetricsSources {
   readonly runtime: () => readonly Family[];
   /** `leader`: null where another peer leads. */
   readonly workers: () => { readonly kubelet: KubeletFigures; readonly leader: LeaderFigures | null };
-}
-
-/** Of the process that the peer is, where it is one. Times in seconds, the start since the epoch. */
-export interface ProcessFigures {
-  readonly cpuSeconds: number;
-  readonly startedAtSeconds: number;
-  readonly residentBytes: number;
-  readonly virtualBytes: number | null;
-  readonly openFiles: number | null;
-  readonly openFilesMax: number | null;
 }
 
 export function metricsPage(core: Core, { status, requests, runtime, workers }: MetricsSources): string {

@@ -52,8 +52,8 @@ export interface Serving {
 export interface ServingParts {
   readonly callouts: Callouts;
   readonly proxies: Proxies;
-  readonly commands: Commands;
-  readonly reads: Reads;
+  readonly commands: Pick<Commands, 'submit'>;
+  readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;
   readonly watches: Watches;
   readonly streams: LogStreams;
   readonly flows: Flows;

@@ -18,7 +18,7 @@ import { nodeFlags } from '../node-flags.ts';
 import { probeDocker } from '../ports/docker.ts';
 import { readSettings, writeSettings } from '../settings.ts';
 import type { RuntimeChoice, Settings } from '../settings.ts';
-import type { PeerStatus } from '../../actors/serving/status.ts';
+import type { PeerStatus } from '../../actors/replication/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { createNetworkIdentity } from '../ports/libp2p.ts';
 import { portMax, WrongCall } from './arguments.ts';

@@ -1,7 +1,7 @@
 // `shoal leave`: takes the peer that is asked, or the one that is named, out of the cluster.
 // What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
 
-import type { PeerStatus } from '../../actors/serving/status.ts';
+import type { PeerStatus } from '../../actors/replication/status.ts';
 import { agreed } from './ask.ts';
 import { openClient } from './client.ts';
 import type { ClientFlags } from './client.ts';

@@ -1,0 +1,41 @@
+// Builds the `PeerServices` that agents, the scheduler and controllers see out of a peer's subsystems.
+
+import { nodeName } from '../cluster/ids.ts';
+import type { RuntimeCalls } from './agents/runtime.ts';
+import type { Callouts } from './core/callouts.ts';
+import { uuid } from './core/core.ts';
+import type { Core } from './core/core.ts';
+import type { Membership } from './membership/membership.ts';
+import type { Replication } from './replication/replication.ts';
+import type { ActorClock, HostServices, PeerServices } from './services.ts';
+
+export interface ServiceSources {
+  readonly replication: Pick<Replication, 'commands' | 'gossip'>;
+  readonly membership: Pick<Membership, 'has'>;
+  readonly runtime: Pick<RuntimeCalls, 'call'>;
+  readonly host: HostServices;
+  readonly callouts: Callouts;
+}
+
+export function createServices(core: Core, clock: ActorClock, sources: ServiceSources): PeerServices {
+  const { replication, membership, runtime, host, callouts } = sources;
+  const { config } = core;
+  return {
+    self: {
+      id: core.self, name: nodeName(config.name), hostIP: config.hostIP, version: config.version,
+      capacity: config.capacity, labels: config.labels,
+      nodeInfo: { ...config.nodeInfo, 'shoal.dev/api-port': String(config.apiPort) },
+    },
+    clock, host, callouts,
+    state: () => core.state,
+    nowMs: core.now,
+    wallMs: () => core.ports.clock.wallMs(),
+    random: core.random,
+    newUid: () => uuid(core.random),
+    submit: replication.commands.submit,
+    runtime: runtime.call,
+    traffic: (routes) => core.ports.traffic.apply(routes),
+    liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
+    trace: core.trace,
+  };
+}

@@ -1,0 +1,114 @@
+// The serving subsystem: API requests, watches, and the log, exec and proxy streams that clients open.
+
+import type { PeerId } from '../../cluster/ids.ts';
+import type { ClientsEvent } from '../../cluster/ports.ts';
+import type { Applied } from '../../cluster/state/types.ts';
+import type { Kubelet } from '../agents/kubelet/kubelet.ts';
+import type { Callouts } from '../core/callouts.ts';
+import type { Core } from '../core/core.ts';
+import { senderOf } from '../core/send.ts';
+import type { LeaderFigures } from '../leader/leader.ts';
+import type { Membership } from '../membership/membership.ts';
+import type { Replication } from '../replication/replication.ts';
+import type { PeerStatus } from '../replication/status.ts';
+import { createAdmin } from './admin.ts';
+import { createFlows } from './flows.ts';
+import type { Flows } from './flows.ts';
+import { metricsPage } from './metrics.ts';
+import type { MetricsSources } from './metrics.ts';
+import { createProxies } from './proxies.ts';
+import type { Proxies } from './proxies.ts';
+import { createRequestFigures } from './requests.ts';
+import { createServing } from './serving.ts';
+import type { Serving } from './serving.ts';
+import { createLogStreams } from './streams.ts';
+import type { LogStreams } from './streams.ts';
+import { createUsages } from './usage.ts';
+import type { Usages } from './usage.ts';
+import { createWatches } from './watches.ts';
+
+export interface ApiServer {
+  readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
+  readonly flows: Pick<Flows, 'message' | 'container'>;
+  readonly usages: Pick<Usages, 'message'>;
+  readonly proxies: Pick<Proxies, 'event'>;
+  client(event: ClientsEvent): void;
+  applied(applied: readonly Applied[]): void;
+  /** A snapshot replaced the state. */
+  replaced(): void;
+  disconnected(peer: PeerId): void;
+  status(): PeerStatus;
+}
+
+export interface ApiServerDependencies {
+  readonly replication: Replication;
+  readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
+  readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures'>;
+  readonly callouts: Callouts;
+  readonly runtimeMetrics: MetricsSources['runtime'];
+  leaderFigures(): LeaderFigures | null;
+  phase(): string;
+}
+
+export function createApiServer(core: Core, dependencies: ApiServerDependencies): ApiServer {
+  const { replication, membership, kubelet, callouts, phase } = dependencies;
+  const { commands, reads } = replication;
+  const send = senderOf(core);
+  const lives = (peer: PeerId): boolean => membership.has(peer) && replication.gossip.liveness(peer).status !== 'dead';
+  const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
+  const status = (): PeerStatus => replication.status(phase());
+
+  const streams = createLogStreams(core, {
+    send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
+  });
+  const flows = createFlows(core, { send, lives, ended, target: kubelet.target });
+  const usages = createUsages(core, { send, lives, measure: kubelet.usage.measure });
+  const proxies = createProxies(core, { ended, began: (id) => serving.began(id) });
+  const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
+  const figures = createRequestFigures(core);
+  const admin = createAdmin(core, {
+    status,
+    members: membership.list,
+    remove: membership.remove,
+    obstacle: membership.obstacle,
+    recover: (members) => replication.log.feed({ type: 'recover', members }),
+    unreachable: replication.unreachableVoters,
+    fresh: (done) => reads.read((result) => done(result === 'fresh')),
+    submit: (ops, done) => commands.submit(ops, null, done),
+  });
+  const serving: Serving = createServing(core, {
+    figures, callouts, proxies, commands, reads, watches, streams, flows, usages, readiness,
+    own: admin,
+    metrics: () => metricsPage(core, {
+      status,
+      requests: figures.families,
+      runtime: dependencies.runtimeMetrics,
+      workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
+    }),
+    beatAtMs: membership.heartbeatAtMs,
+    isCurrent: () => phase() === 'running' && replication.isCurrent(),
+    isolation: () => ({ sinceMs: replication.ageMs(), unreachable: replication.unreachableVoters() }),
+  });
+
+  /** A peer that has just lost its leader stays ready for as long as an election may take. */
+  function readiness(): { readonly ready: boolean; readonly reason: string } {
+    if (phase() !== 'running') return { ready: false, reason: 'the state is not caught up with the cluster' };
+    if (!reads.alone()) return { ready: true, reason: '' };
+    const voters = replication.unreachableVoters().join(', ');
+    return { ready: false, reason: voters === '' ? 'no leader' : `no leader: cannot reach voters ${voters}` };
+  }
+
+  return {
+    logs: streams, flows, usages, proxies, status,
+    client: serving.event,
+    applied(applied) {
+      if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));
+    },
+    replaced: watches.expireAll,
+    disconnected(peer) {
+      flows.disconnected(peer);
+      usages.disconnected(peer);
+      streams.disconnected(peer);
+    },
+  };
+}
