@@ -1,13 +1,12 @@
 // The audit log that a peer was asked to keep: its policy read, its file opened. A peer that can't do as it
 // was asked does not start.
 
-import { readFileSync } from 'node:fs';
-import { parse } from 'yaml';
 import { readAuditPolicy } from '../cluster/api/access/auditpolicy.ts';
 import type { AuditPolicy } from '../cluster/api/access/auditpolicy.ts';
 import { openAuditLog } from './ports/audit.ts';
 import type { AuditLog } from './ports/audit.ts';
 import type { AuditSettings } from './settings.ts';
+import { readYamlFile } from './yaml-file.ts';
 
 export type { AuditSettings } from './settings.ts';
 
@@ -26,7 +25,7 @@ export function openAudit(settings: AuditSettings | null, log: (line: string) =>
 
 function documentIn(path: string): unknown {
   try {
-    return parse(readFileSync(path, 'utf8')) as unknown;
+    return readYamlFile(path);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new Error(`the audit policy can't be read: ${why}`);

@@ -14,8 +14,10 @@ export const apiLimits = {
   bodyDepthMax: 200,
   /** YAML takes ten times as long as JSON to read. kubectl turns it into JSON itself. */
   yamlBytesMax: 512 * 1024,
-  /** Tokens of it: about 2,500 lines. The parser takes a few µs for each, longer where all are wrong. */
-  yamlTokensMax: 16_384,
+  /** Tokens of it: about 10,000 lines. The parser takes a few µs for each, longer where all are wrong. */
+  yamlTokensMax: 65_536,
+  /** Bytes charged against the body limit for each value that an alias copies, so that copying stays quick. */
+  yamlAliasedNodeBytes: 16,
   queryParametersMax: 256,
   /** Unknown and repeated fields that are named in one answer. */
   complaintsMax: 10,

@@ -1,11 +1,11 @@
 // A small client of the Kubernetes API for the command line: one request at a time, with the certificate of a
 // kubeconfig that Shoal wrote.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { request } from 'node:https';
 import { delimiter, join } from 'node:path';
-import { parse } from 'yaml';
 import { defaultDir } from '../settings.ts';
+import { readYamlFile } from '../yaml-file.ts';
 
 export interface ClientFlags {
   readonly kubeconfig?: string;
@@ -44,7 +44,7 @@ interface Kubeconfig {
 
 export function openClient(flags: ClientFlags): Client {
   const path = findKubeconfig(flags.kubeconfig);
-  const config = parse(readFileSync(path, 'utf8')) as Kubeconfig;
+  const config = readYamlFile(path) as unknown as Kubeconfig;
   const wanted = flags.context ?? config['current-context'];
   const context = config.contexts.find((each) => each.name === wanted);
   const cluster = config.clusters.find((each) => each.name === context?.context.cluster)?.cluster;

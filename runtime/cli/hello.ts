@@ -1,13 +1,13 @@
 // What `npm start` shows: applies examples/hello.yaml, waits until it is available, fetches its page through
 // its Service.
 
-import { readFileSync } from 'node:fs';
-import { parseAllDocuments } from 'yaml';
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Deployment, KubeObject, Node, Service } from '../../cluster/objects/types.ts';
 import { openClient } from './client.ts';
 import type { Client } from './client.ts';
 import type { Progress } from './progress.ts';
+import { readYamlDocuments } from '../yaml-file.ts';
 
 /** How the example's page begins. */
 const greeting = 'Hello from ';
@@ -37,13 +37,8 @@ export async function hello(kubeconfig: string, progress: Progress): Promise<voi
 /** From the sources two folders up, from dist three. */
 function example(): KubeObject[] {
   for (const path of ['../../examples/hello.yaml', '../../../examples/hello.yaml']) {
-    let text: string;
-    try {
-      text = readFileSync(fileURLToPath(new URL(path, import.meta.url)), 'utf8');
-    } catch {
-      continue;
-    }
-    return parseAllDocuments(text).map((document) => document.toJS() as KubeObject);
+    const file = fileURLToPath(new URL(path, import.meta.url));
+    if (existsSync(file)) return readYamlDocuments(file) as unknown as KubeObject[];
   }
   throw new Error('examples/hello.yaml is missing');
 }

@@ -94,7 +94,7 @@ export function readAuditPolicy(value: unknown): AuditPolicy | readonly string[]
   }
   const errors: Errors = [];
   unknownFields(errors, value, '', policyFields);
-  const omitManagedFields = value['omitManagedFields'] === true;
+  const omitManagedFields = omitsManagedFields(errors, value, '') ?? false;
   const rules = listAt(errors, value, 'rules', '').map((each, at) =>
     ruleOf(errors, each, `rules[${at}]`, omitManagedFields));
   const policy = { omitStages: stagesAt(errors, value, ''), omitManagedFields, rules };
@@ -112,6 +112,13 @@ const ruleFields = [
   'level', 'users', 'userGroups', 'verbs', 'resources', 'namespaces', 'nonResourceURLs', 'omitStages',
   'omitManagedFields',
 ];
+
+function omitsManagedFields(errors: Errors, parent: Readonly<Record<string, unknown>>, path: string): boolean | null {
+  const value = parent['omitManagedFields'] ?? null;
+  if (value === null || typeof value === 'boolean') return value;
+  invalid(errors, `${path}omitManagedFields`, value, 'must be true or false');
+  return null;
+}
 
 function ruleOf(errors: Errors, value: unknown, path: string, omitManagedFields: boolean): AuditRule {
   const rule = isRecord(value) ? value : {};
@@ -133,8 +140,7 @@ function ruleOf(errors: Errors, value: unknown, path: string, omitManagedFields:
   return {
     level: level ?? 'None', users: texts('users'), userGroups: texts('userGroups'), verbs: texts('verbs'),
     namespaces, resources, nonResourceURLs, omitStages: stagesAt(errors, rule, `${path}.`),
-    omitManagedFields: typeof rule['omitManagedFields'] === 'boolean' ? rule['omitManagedFields']
-      : omitManagedFields,
+    omitManagedFields: omitsManagedFields(errors, rule, `${path}.`) ?? omitManagedFields,
   };
 }
 

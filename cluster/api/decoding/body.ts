@@ -4,15 +4,15 @@
 // What always holds: what comes out is plain finite JSON, nested no deeper than `bodyDepthMax`, without a key
 // named `__proto__`; no body makes this throw, recurse without bound, or take more than linear time.
 
-import { Lexer, LineCounter, isAlias, isMap, isScalar, isSeq, parseDocument } from 'yaml';
-import type { Node as YamlNode, Pair } from 'yaml';
 import { isDeeper } from '../../depth.ts';
 import { limits } from '../../limits.ts';
-import { join, parseJson, tooDeep, unfit } from './json.ts';
+import { join, parseJson, tooDeep } from './json.ts';
 import { isProtobufRefusal, protobufType, readProtobuf } from './protobuf/read.ts';
 import { badRequest, isProblem, tooLarge, unsupportedMediaType } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { Json, ParsedBody } from '../../objects/json.ts';
+import { isYamlError, readYaml } from '../../objects/yaml.ts';
+import type { YamlPath } from '../../objects/yaml.ts';
 
 export type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 export { isObject } from '../../objects/json.ts';
@@ -35,8 +35,7 @@ export function parseBody(body: Uint8Array | null, contentType: string | undefin
     }
     case 'application/yaml': {
       if (body.length > limits.yamlBytesMax) return tooLarge(limits.yamlBytesMax);
-      const text = textOf(body);
-      return text === null ? notUtf8() : parseYaml(text);
+      return parseYaml(body);
     }
     case protobufType: {
       const value = readProtobuf(body);
@@ -56,46 +55,24 @@ export function parseApplied(body: Uint8Array | null): AppliedBody | Problem {
   if (body === null || body.length === 0) return badRequest('the request has no body');
   if (body.length > limits.requestBodyBytesMax) return tooLarge(limits.requestBodyBytesMax);
   const text = textOf(body);
-  if (text === null) return notUtf8();
-  const json = /^\s*\{/.test(text) ? parseJson(text) : null;
+  const json = text !== null && /^\s*\{/.test(text) ? parseJson(text) : null;
   const isJson = json !== null && !isProblem(json);
   if (!isJson && body.length > limits.yamlBytesMax) return json ?? tooLarge(limits.yamlBytesMax);
-  const parsed = isJson ? json : parseYaml(text);
+  const parsed = isJson ? json : parseYaml(body);
   if (isProblem(parsed)) {
     return badRequest(`error decoding YAML: error converting YAML to JSON: ${parsed.problem.message ?? ''}`);
   }
   const { value, duplicates } = parsed;
-  return { value, repeated: duplicates.length === 0 ? '' : repeatedKeys(text, duplicates) };
+  return { value, repeated: duplicates.length === 0 ? '' : repeatedKeys(body, duplicates) };
 }
 
 /** The keys with their lines, as Go's YAML names them. */
-function repeatedKeys(text: string, duplicates: readonly string[]): string {
-  const lines = new LineCounter(), found: string[] = [];
-  if (text.length <= limits.yamlBytesMax && !hasTooManyTokens(text)) {
-    const options = {
-      uniqueKeys: false, merge: false, schema: 'core', lineCounter: lines, prettyErrors: false,
-    } as const;
-    collectRepeated(parseDocument(text, options).contents as YamlNode | null, lines, found);
-  } else {
-    found.push(...duplicates.map((path) => `line 1: key ${JSON.stringify(path)} already set in map`));
-  }
-  const head = 'error converting YAML to JSON: yaml: unmarshal errors:';
-  return [head, ...found.map((each) => `  ${each}`)].join('\n');
-}
-
-function collectRepeated(node: YamlNode | null, lines: LineCounter, found: string[]): void {
-  if (isSeq(node)) for (const item of node.items) collectRepeated(item as YamlNode | null, lines, found);
-  if (!isMap(node)) return;
-  const seen = new Set<string>();
-  for (const { key, value } of node.items as readonly Pair<YamlNode, YamlNode | null>[]) {
-    const name = isScalar(key) ? String(key.value) : '';
-    if (seen.has(name) && found.length < limits.complaintsMax) {
-      const { line } = lines.linePos(key.range?.[0] ?? 0);
-      found.push(`line ${line}: key ${JSON.stringify(name)} already set in map`);
-    }
-    seen.add(name);
-    collectRepeated(value, lines, found);
-  }
+function repeatedKeys(body: Uint8Array, duplicates: readonly string[]): string {
+  const documents = body.length > limits.yamlBytesMax ? [] : readYaml(body, limits.yamlTokensMax);
+  const located = isYamlError(documents) ? undefined : documents[0]?.duplicates;
+  const lines = (located ?? duplicates.map((path) => ({ path: [path], line: 1 })))
+    .map(({ path, line }) => `  line ${line}: key ${JSON.stringify(path.at(-1))} already set in map`);
+  return ['error converting YAML to JSON: yaml: unmarshal errors:', ...lines].join('\n');
 }
 
 const notUtf8 = (): Problem => badRequest('the request body is not valid UTF-8');
@@ -108,77 +85,17 @@ function textOf(body: Uint8Array): string | null {
   }
 }
 
-// ── YAML ─────────────────────────────────────────────────────────────────────────────────────────────────
-
-function parseYaml(text: string): ParsedBody | Problem {
-  try {
-    if (hasTooManyTokens(text)) {
-      return badRequest(`yaml: the body has more than ${limits.yamlTokensMax} tokens; send it as JSON`);
-    }
-    // The parser's own pretty errors each look at the whole text again: a body of many errors took minutes.
-    const document = parseDocument(text,
-      { uniqueKeys: false, merge: false, schema: 'core', prettyErrors: false });
-    const [error] = document.errors;
-    if (error !== undefined) {
-      return badRequest(`yaml: ${firstLine(error.message)} at ${placeIn(text, error.pos[0])}:`);
-    }
-    const reading: YamlReading = { duplicates: [] };
-    const value = fromYaml(document.contents as YamlNode | null, '', 0, reading);
-    if (isProblem(value)) return value;
-    const wrong = unfit(value, { members: 0 });
-    return wrong === null ? { value, duplicates: reading.duplicates } : badRequest(wrong);
-  } catch (error) {
-    return badRequest(`yaml: ${error instanceof Error ? firstLine(error.message) : 'unreadable'}`);
-  }
+function parseYaml(body: Uint8Array): ParsedBody | Problem {
+  const documents = readYaml(body, limits.yamlTokensMax);
+  if (isYamlError(documents)) return badRequest(`yaml: line ${documents.line}: ${documents.error}`);
+  // Kubernetes drops all but the first without a word.
+  if (documents.length > 1) return badRequest('yaml: the body has several documents; send one per request');
+  const { value = null, duplicates = [] } = documents[0] ?? {};
+  return { value, duplicates: duplicates.map(({ path }) => pathText(path)) };
 }
 
-/** What a parser's work grows with; spaces and ends of lines are tokens, too. */
-function hasTooManyTokens(text: string): boolean {
-  let tokens = 0;
-  for (const _token of new Lexer().lex(text)) if ((tokens += 1) > limits.yamlTokensMax) return true;
-  return false;
-}
-
-/** Both counted from 1. */
-function placeIn(text: string, at: number): string {
-  const before = text.slice(0, at), line = before.split('\n').length;
-  return `line ${line}, column ${at - before.lastIndexOf('\n')}`;
-}
-
-const firstLine = (message: string): string => message.split('\n')[0] ?? '';
-
-interface YamlReading { readonly duplicates: string[] }
-
-function fromYaml(node: YamlNode | null, path: string, depth: number, reading: YamlReading): Json | Problem {
-  if (node === null) return null;
-  if (depth > limits.bodyDepthMax) return tooDeep();
-  if (isAlias(node)) return badRequest(`yaml: aliases are not supported, and there is one at ${path}`);
-  if (isScalar(node)) {
-    const { value } = node;
-    if (value === null || ['string', 'boolean', 'number'].includes(typeof value)) return value as Json;
-    return badRequest(`yaml: the value at ${path} is no plain one`);
-  }
-  if (isSeq(node)) {
-    const items: Json[] = [];
-    for (const [at, each] of node.items.entries()) {
-      const item = fromYaml(each as YamlNode | null, `${path}[${at}]`, depth + 1, reading);
-      if (isProblem(item)) return item;
-      items.push(item);
-    }
-    return items;
-  }
-  if (!isMap(node)) return badRequest(`yaml: the value at ${path} is no plain one`);
-  const fields = new Map<string, Json>();
-  for (const { key, value } of node.items as readonly Pair<YamlNode, YamlNode | null>[]) {
-    const name = isScalar(key) ? String(key.value) : '', at = join(path, name);
-    if (!isScalar(key)) return badRequest(`yaml: a key at ${path} is no plain one`);
-    if (fields.has(name) && reading.duplicates.length < limits.complaintsMax) reading.duplicates.push(at);
-    const field = fromYaml(value, at, depth + 1, reading);
-    if (isProblem(field)) return field;
-    fields.set(name, field);
-  }
-  return Object.fromEntries(fields);
-}
+const pathText = (path: YamlPath): string =>
+  path.reduce<string>((text, step) => typeof step === 'number' ? `${text}[${step}]` : join(text, step), '');
 
 /** Whether the value nests deeper than a body may: a patch can build what no body could bring. */
 export const isTooDeep = (value: Json): boolean => isDeeper(value, limits.bodyDepthMax);

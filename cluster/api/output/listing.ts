@@ -5,7 +5,6 @@
 // it was when it was begun, for lists that were handed out never change; the slices of a list put together
 // are what one text of it would be.
 
-import { stringify } from 'yaml';
 import { compareText, lowerBound } from '../../state/order.ts';
 import { unreachable } from '../../assert.ts';
 import { limits } from '../../limits.ts';
@@ -17,6 +16,7 @@ import type { Resource } from '../model/resource.ts';
 import { viewOf } from './storage.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Form } from '../model/writing.ts';
+import { yamlText } from './yaml.ts';
 
 export interface Listing {
   /** In the order of their places. */
@@ -200,12 +200,12 @@ const indented: Layout = {
 };
 
 /** Within a list, lines are as long as elsewhere, their two spaces included. */
-const yamlItem = { aliasDuplicateObjects: false, lineWidth: 78 } as const;
+const yamlItemWidth = 78;
 
 const yaml: Layout = {
-  head: ({ fields, items }) => `${stringify(fields, { aliasDuplicateObjects: false })}${items}:`,
+  head: ({ fields, items }) => `${yamlText(fields)}${items}:`,
   first: '\n', between: '',
-  item: (json) => stringify([JSON.parse(json)], yamlItem).split('\n')
+  item: (json) => yamlText([JSON.parse(json)], yamlItemWidth).split('\n')
     .map((line) => line === '' ? '' : `  ${line}`).join('\n'),
   last: '', none: ' []\n',
 };

@@ -5,7 +5,6 @@
 // never change. Lists are in `listing.ts`.
 // Source: Kubernetes API Concepts, "Receiving resources as Tables", "Resource metadata fetches", "Warnings".
 
-import { stringify } from 'yaml';
 import { limits } from '../../limits.ts';
 import { unreachable } from '../../assert.ts';
 import { jsonOf, jsonOnce } from '../../objects/encoded.ts';
@@ -17,6 +16,7 @@ import { notAcceptable } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Form } from '../model/writing.ts';
+import { yamlText } from './yaml.ts';
 
 export type { Form } from '../model/writing.ts';
 
@@ -157,7 +157,7 @@ export function headersOf(form: Form, warnings: readonly string[] = []): ApiResp
 }
 
 function encoded(json: string, form: Form): string {
-  if (form.encoding === 'yaml') return stringify(JSON.parse(json), { aliasDuplicateObjects: false });
+  if (form.encoding === 'yaml') return yamlText(JSON.parse(json));
   return form.pretty ? `${JSON.stringify(JSON.parse(json), null, 2)}\n` : `${json}\n`;
 }
 
