@@ -53,6 +53,8 @@ export interface ActorClock {
 export interface NodeCapacity {
   readonly cpuMilli: number; readonly memoryBytes: number; readonly pods: number;
   readonly ephemeralStorageBytes?: number;
+  /** Further resources as quantities, such as `nvidia.com/gpu`. */
+  readonly extended?: Readonly<Record<string, string>>;
 }
 
 /** Of the process that the peer is, where it is one. Times in seconds, the start since the epoch. */

@@ -52,6 +52,9 @@ export interface SimHostOptions {
   /** Two or three numbers that a machine's pod addresses begin with, e.g. `10.1.4`. */
   readonly addressPrefix: string;
   readonly faults?: Partial<ContainerFaults>;
+  /** Replace the behaviour that a container's environment describes, and the drawn time of a pull. */
+  readonly behaviourOf?: typeof behaviourOf;
+  readonly pullMs?: (image: string, cached: boolean) => number;
   /**
    * For oracles: told of what happens to containers, whether or not any peer hears of it. `ip`: the address
    * of its sandbox, where it starts.
@@ -197,8 +200,8 @@ export function createSimHost(options: SimHostOptions): SimHost {
   }
 
   function pull(image: string, answer: Answer): void {
-    schedule(draw('pull', image, faults.pullMsMax), () => {
-      const absent = /(^|\/)missing/.test(image);
+    schedule(options.pullMs?.(image, images.has(image)) ?? draw('pull', image, faults.pullMsMax), () => {
+      const absent = options.pullMs === undefined && /(^|\/)missing/.test(image);
       if (absent || strikes('pull-fails', image, faults.pullFails)) {
         const message = absent ? `manifest for ${image} not found` : 'connection reset by peer';
         return answer({ failure: { reason: 'ErrImagePull', message, retry: true } });
@@ -238,7 +241,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
         id, sandbox: spec.sandbox, pod: spec.pod, name: spec.name, attempt: spec.attempt, image: spec.image,
         imageId: imageId(spec.image), state: 'created', exitCode: 0, oomKilled: false, startedAtMs: 0,
         finishedAtMs: 0, message: '',
-        behaviour: behaviourOf(spec), output: [], stopping: [], killAtMs: Infinity,
+        behaviour: (options.behaviourOf ?? behaviourOf)(spec), output: [], stopping: [], killAtMs: Infinity,
       });
     }
     answer({ done: { value: id } });

@@ -27,7 +27,7 @@ import type { SimClients } from '../ports/clients.ts';
 import { createClock, worldEpochMs } from '../ports/clock.ts';
 import type { SimClock } from '../ports/clock.ts';
 import { createSimContainers, createSimHost } from '../ports/containers.ts';
-import type { SimHost } from '../ports/containers.ts';
+import type { SimHost, SimHostOptions } from '../ports/containers.ts';
 import { createDisk } from '../ports/disk.ts';
 import type { SimDisk } from '../ports/disk.ts';
 import type { SimNetwork } from '../ports/network.ts';
@@ -99,8 +99,18 @@ export interface Life {
   stopped: string | null;
 }
 
+/** A node that differs from the simulator's standard one. */
+export interface NodeSetup {
+  readonly name: string;
+  /** Whether it votes at first, in a cluster that starts out formed. The first node always does. */
+  readonly voter: boolean;
+  readonly config: Partial<PeerConfig>;
+  readonly host: Partial<SimHostOptions>;
+}
+
 /** What a machine needs of its world. */
 export interface MachineWorld {
+  readonly nodes?: readonly NodeSetup[] | undefined;
   readonly plan: FaultPlan;
   readonly scheduler: SimScheduler;
   readonly network: SimNetwork;
@@ -158,6 +168,7 @@ export function createMachine(
         else if (what === 'ended') containers.ended(name, container);
         else containers.lost(container);
       },
+      ...world.nodes?.[number - 1]?.host,
     }),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
@@ -205,8 +216,8 @@ export function boot(world: MachineWorld, machine: Machine): void {
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse);
-  life.peer = createPeer(calls, configOf(machine, plan, () => world.doorOf(machine)), found,
-    (event) => follow(world, machine, life, event));
+  const config = { ...configOf(machine, plan, () => world.doorOf(machine)), ...world.nodes?.[number - 1]?.config };
+  life.peer = createPeer(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);
   life.peer.start();

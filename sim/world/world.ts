@@ -22,7 +22,7 @@ import type { SimHeap } from '../ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
 import { boot, createMachine, halt } from './machine.ts';
-import type { Life, Machine, MachineWorld } from './machine.ts';
+import type { Life, Machine, MachineWorld, NodeSetup } from './machine.ts';
 import { DiskDamage } from '../ports/disk/damage.ts';
 import { diskFull } from '../ports/disk.ts';
 import { notTaken } from '../ports/clients.ts';
@@ -75,6 +75,10 @@ export interface WorldOptions {
   readonly onNote?: (note: Note) => void;
   /** Told of the rest: messages that leave, processes that start and end. */
   readonly witness?: Witness;
+  /** One for each peer of the plan. */
+  readonly nodes?: readonly NodeSetup[];
+  /** Replaces the checker that runs the oracles. */
+  readonly createChecker?: typeof createChecker;
 }
 
 export interface EventLine {
@@ -105,10 +109,12 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const inner: MachineWorld = {
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
-    members: () => founders ??= machines.map(founderOf), once,
+    members: () => founders ??= machines.map(founderOf)
+      .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter })),
+    once, nodes: options.nodes,
   };
-  const machines = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1));
-  const checker = createChecker(report, machines.map(viewOf), heap.nowMs, once);
+  const machines = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));
+  const checker = (options.createChecker ?? createChecker)(report, machines.map(viewOf), heap.nowMs, once);
   const links = createLinkLayer(network, machines), inForce = new Map<Fault, number>();
   let replacements = 0;
 

@@ -117,6 +117,7 @@ function ownStatus({ self }: PeerServices): NonNullable<Node['status']> {
   const { [apiPortKey]: _port, ...info } = self.nodeInfo;
   const { ephemeralStorageBytes } = self.capacity;
   const capacity = {
+    ...self.capacity.extended,
     cpu: canonicalQuantity(`${self.capacity.cpuMilli}m`),
     ...ephemeralStorageBytes === undefined ? {}
       : { 'ephemeral-storage': `${Math.floor(ephemeralStorageBytes / 1024)}Ki` },

@@ -17,15 +17,17 @@ export interface SeenEvent { readonly type: 'seen'; readonly status: Liveness | 
 
 export interface NodeInput { readonly name: string; readonly alreadyUnreachable: boolean }
 
-/** `wake`: something may have to be written of this node. */
-export function nodeMachine(wake: (name: string) => void) {
+/** `wake`: something may have to be written of this node. `graceMs`: the configured node grace, or 0. */
+export function nodeMachine(wake: (name: string) => void, graceMs: () => number = () => 0) {
   return setup({
     types: { context: {} as NodeInput, input: {} as NodeInput, events: {} as SeenEvent },
     actions: { wake: ({ context }) => wake(context.name) },
+    delays: { grace: () => graceMs() || limits.nodeUnreachableAfterSuspectMs },
     guards: {
       alive: ({ event }) => event.status === 'alive',
       suspect: ({ event }) => event.status === 'suspect',
       dead: ({ event }) => event.status === 'dead',
+      deadWithoutGrace: ({ event }) => event.status === 'dead' && graceMs() === 0,
       /** The leader before this one has seen it out. */
       knownDead: ({ event, context }) => event.status === 'dead' && context.alreadyUnreachable,
     },
@@ -51,7 +53,8 @@ export function nodeMachine(wake: (name: string) => void) {
         on: {
           seen: [
             { guard: 'suspect', target: 'suspect' },
-            { guard: 'dead', target: 'unreachable' },
+            { guard: 'deadWithoutGrace', target: 'unreachable' },
+            { guard: 'dead', target: 'suspect' },
             // A beat says more than liveness: whether the runtime answers.
             { guard: 'alive', actions: 'wake' },
           ],
@@ -63,10 +66,10 @@ export function nodeMachine(wake: (name: string) => void) {
         on: {
           seen: [
             { guard: 'alive', target: 'ready' },
-            { guard: 'dead', target: 'unreachable' },
+            { guard: 'deadWithoutGrace', target: 'unreachable' },
           ],
         },
-        after: { [limits.nodeUnreachableAfterSuspectMs]: { target: 'unreachable' } },
+        after: { grace: { target: 'unreachable' } },
       },
       unreachable: {
         entry: 'wake',

@@ -9,6 +9,7 @@ import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, PeerId, Term } from '../../../cluster/ids.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { timingsOf } from '../../../cluster/state/timings.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { createController, nothing } from '../controllers/controller.ts';
 import type { Controller, ControllerDefinition } from '../controllers/controller.ts';
@@ -44,7 +45,8 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
   };
   // Machines start before the controller: what they find at once, it looks at in its first round.
   let lifecycle: Controller | null = null;
-  const machine = nodeMachine((name) => lifecycle?.wake([objectKey(resources.nodes, '', name)]));
+  const machine = nodeMachine((name) => lifecycle?.wake([objectKey(resources.nodes, '', name)]),
+    () => timingsOf(services.state()).nodeGraceSeconds * 1000);
   for (const node of list<Node>(services.state(), resources.nodes)) watch(node);
   lifecycle = createController(services, term, recorder, lifecycleController(services, phaseOf));
 

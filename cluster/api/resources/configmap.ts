@@ -3,6 +3,7 @@
 import { limits } from '../../limits.ts';
 import type { Resource } from '../model/resource.ts';
 import type { ConfigMap, KubeObject, StatusCause } from '../../objects/types.ts';
+import { isTimingsConfigMap, timingError } from '../../state/timings.ts';
 import { decodeBase64 } from './base64.ts';
 import { ageColumn, count, nameColumn } from './columns.ts';
 import { validateFrozen, validateKeys } from './datamap.ts';
@@ -33,6 +34,8 @@ function validate(object: KubeObject, old: KubeObject | null): readonly StatusCa
   validateKeys(errors, 'binaryData', binaryData);
   const encoder = new TextEncoder();
   for (const [key, value] of sortedEntries(data)) {
+    const badTiming = isTimingsConfigMap(object) ? timingError(key, value) : null;
+    if (badTiming !== null) invalid(errors, `data[${key}]`, value, badTiming);
     if (binaryData !== undefined && Object.hasOwn(binaryData, key)) {
       invalid(errors, `data[${key}]`, key, 'duplicate of key present in binaryData');
     }

@@ -1,0 +1,42 @@
+// How long the cluster waits before it gives up on a node. The settings live in a ConfigMap rather than in flags,
+// so that every leader uses the same values.
+
+import { limits } from '../limits.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import type { ConfigMap } from '../objects/types.ts';
+import { get } from './query.ts';
+import type { State } from './state.ts';
+
+export interface Timings {
+  /** How long a node must be silent before it is NotReady. 0: as soon as gossip declares it dead. */
+  readonly nodeGraceSeconds: number;
+  /** How long new replicas without a toleration of their own stay on a NotReady node. */
+  readonly tolerationSeconds: number;
+}
+
+export const timingsConfigMap = { namespace: 'kube-system', name: 'shoal-timings' } as const;
+export const defaultTimings: Timings = { nodeGraceSeconds: 0, tolerationSeconds: limits.defaultTolerationSeconds };
+/** A day. A longer wait is more likely a mistaken unit. */
+export const timingSecondsMax = 86_400;
+
+const configMapKey = keyOf(resources.configMaps, { metadata: timingsConfigMap });
+
+export function timingsOf(state: State): Timings {
+  const data = get<ConfigMap>(state, configMapKey)?.data;
+  return data === undefined ? defaultTimings : parseTimings(data);
+}
+
+export function parseTimings(data: Readonly<Record<string, string>>): Timings {
+  const read = (key: keyof Timings): number =>
+    timingError(key, data[key] ?? '') === null ? Number(data[key]) : defaultTimings[key];
+  return { nodeGraceSeconds: read('nodeGraceSeconds'), tolerationSeconds: read('tolerationSeconds') };
+}
+
+export const isTimingsConfigMap = (object: ConfigMap): boolean => keyOf(resources.configMaps, object) === configMapKey;
+
+/** Why the API rejects this entry of the ConfigMap, or null if it is valid. */
+export function timingError(key: string, value: string): string | null {
+  if (!Object.hasOwn(defaultTimings, key)) return `unknown timing; use ${Object.keys(defaultTimings).join(' or ')}`;
+  if (/^\d+$/.test(value) && Number(value) <= timingSecondsMax) return null;
+  return `must be a whole number of seconds from 0 to ${timingSecondsMax}`;
+}
