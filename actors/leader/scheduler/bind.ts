@@ -10,11 +10,12 @@ import type { Op } from '../../../cluster/state/types.ts';
 
 export const schedulerName = 'default-scheduler';
 
-/** Pods of another scheduler, bound ones and those on their way out are none of its business. */
+/** Pods of another scheduler, gated ones, bound ones and those on their way out are none of its business. */
 export function isForScheduler({ metadata, spec, status }: Pod): boolean {
   const ours = (spec.schedulerName ?? '') === '' || spec.schedulerName === schedulerName;
   const over = status?.phase === 'Succeeded' || status?.phase === 'Failed';
-  return ours && !over && (spec.nodeName ?? '') === '' && metadata.deletionTimestamp === undefined;
+  const gated = (spec.schedulingGates ?? []).length > 0;
+  return ours && !gated && !over && (spec.nodeName ?? '') === '' && metadata.deletionTimestamp === undefined;
 }
 
 export function bindOp(pod: Pod, node: string, nowWallMs: number): Op {
@@ -27,10 +28,10 @@ export function bindOp(pod: Pod, node: string, nowWallMs: number): Op {
 
 /** `nominated`: where room is being made for it; empty: nowhere. Null where the pod says all that already. */
 export function unschedulableOp(
-  pod: Pod, message: string, nominated: string, nowWallMs: number,
+  pod: Pod, message: string, nominated: string, nowWallMs: number, reason = 'Unschedulable',
 ): Op | null {
   const conditions = withPodScheduled(pod, {
-    type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message,
+    type: 'PodScheduled', status: 'False', reason, message,
   }, nowWallMs);
   const { nominatedNodeName: before = '', ...status } = pod.status ?? {};
   if (conditions === status.conditions && nominated === before) return null;

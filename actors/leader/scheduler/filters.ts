@@ -4,44 +4,51 @@
 // a filter that is content answers with the one empty list.
 
 import { tolerates } from '../node/eviction.ts';
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
-import { isPortTaken } from './view.ts';
-import type { NodeView } from './view.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
+import type { Node, Taint } from '../../../cluster/objects/types.ts';
+import { nodeAffinityFilter } from './node-affinity.ts';
+import { content } from './plugin.ts';
+import type { ClusterEvent, Filter } from './plugin.ts';
+import { podAffinityFilter, podAntiAffinityFilter } from './pod-affinity.ts';
+import { topologySpreadFilter } from './topology-spread.ts';
+import { isPortTaken, isReadyNode } from './view.ts';
+import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.ts';
 
-export interface Filter {
-  readonly name: string;
-  /** It objects to pods that are there: were they gone, it might be content. */
-  readonly room?: true;
-  /** What is in the way, each reason once; empty: nothing. */
-  readonly explain: (candidate: Candidate, node: NodeView) => readonly string[];
-}
+const onNodeUpdate = (helps: (node: Node, before: Node) => boolean) => (event: ClusterEvent): boolean =>
+  event.type === 'nodeUpdated' && helps(event.node, event.before);
 
-const content: readonly string[] = [];
+const hasTaint = ({ spec }: Node, taint: Taint): boolean =>
+  (spec?.taints ?? []).some((one) => sameContent({ ...one, timeAdded: '' }, { ...taint, timeAdded: '' }));
+
+const offers = ({ status }: Node): unknown => status?.allocatable ?? status?.capacity ?? {};
 
 const unschedulableTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' } as const;
 
 const nodeUnschedulable: Filter = {
   name: 'NodeUnschedulable',
-  explain: ({ tolerations }, { node }) => {
+  helpedBy: onNodeUpdate((node, before) => before.spec?.unschedulable === true && node.spec?.unschedulable !== true),
+  prepare: ({ tolerations }) => ({ node }) => {
     if (node.spec?.unschedulable !== true) return content;
     const allowed = tolerations.some((toleration) => tolerates(toleration, unschedulableTaint));
     return allowed ? content : ['node(s) were unschedulable'];
   },
 };
 
-/** A pod that names its node is never queued, so this matters to `explain` alone. */
+/** A pod that names its node is never queued, so this matters only to other callers of `placePod`. */
 const nodeName: Filter = {
   name: 'NodeName',
-  explain: ({ pod }, { name }) => {
+  helpedBy: () => false,
+  prepare: ({ pod }) => {
     const wanted = pod.spec.nodeName ?? '';
-    return wanted === '' || wanted === name ? content : ["node(s) didn't match the requested node name"];
+    if (wanted === '') return null;
+    return ({ name }) => (wanted === name ? content : ["node(s) didn't match the requested node name"]);
   },
 };
 
 const taintToleration: Filter = {
   name: 'TaintToleration',
-  explain: ({ tolerations }, { taints }) => {
+  helpedBy: onNodeUpdate((node, before) => (before.spec?.taints ?? []).some((taint) => !hasTaint(node, taint))),
+  prepare: ({ tolerations }) => ({ taints }) => {
     for (const taint of taints) {
       if (tolerations.some((toleration) => tolerates(toleration, taint))) continue;
       return [`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`];
@@ -50,34 +57,30 @@ const taintToleration: Filter = {
   },
 };
 
-const nodeAffinity: Filter = {
-  name: 'NodeAffinity',
-  explain: ({ pod }, { node }) => {
-    const matches = matchesNodeAffinity(pod.spec, node);
-    return matches ? content : ["node(s) didn't match Pod's node affinity/selector"];
-  },
-};
-
 /** A node whose readiness is unknown for a moment has no taint yet. */
 const nodeReady: Filter = {
   name: 'NodeReady',
-  explain: (_, { ready }) => (ready ? content : ['node(s) were not ready']),
+  helpedBy: onNodeUpdate((node, before) => isReadyNode(node) && !isReadyNode(before)),
+  prepare: () => ({ ready }) => (ready ? content : ['node(s) were not ready']),
 };
 
 const nodePorts: Filter = {
   name: 'NodePorts',
   room: true,
-  explain: ({ request }, node) => {
-    if (request.hostPorts.length === 0) return content;
-    const taken = request.hostPorts.some((port) => isPortTaken(node, port));
-    return taken ? ["node(s) didn't have free ports for the requested pod ports"] : content;
+  helpedBy: ({ type }) => type === 'roomFreed',
+  prepare: ({ request: { hostPorts } }) => {
+    if (hostPorts.length === 0) return null;
+    const taken = ["node(s) didn't have free ports for the requested pod ports"];
+    return (node) => (hostPorts.some((port) => isPortTaken(node, port)) ? taken : content);
   },
 };
 
 const nodeResourcesFit: Filter = {
   name: 'NodeResourcesFit',
   room: true,
-  explain: ({ request }, { allocatable, used }) => {
+  helpedBy: (event) => event.type === 'roomFreed'
+    || (event.type === 'nodeUpdated' && !sameContent(offers(event.before), offers(event.node))),
+  prepare: ({ request }) => ({ allocatable, used }) => {
     // The common case first, and without an allocation: this runs once per pod and node.
     const fits = used.pods < allocatable.pods && request.others.length === 0
       && (request.cpuMilli === 0 || used.cpuMilli + request.cpuMilli <= allocatable.cpuMilli)
@@ -100,5 +103,10 @@ const nodeResourcesFit: Filter = {
 };
 
 export const filters: readonly Filter[] = [
-  nodeUnschedulable, nodeName, taintToleration, nodeAffinity, nodeReady, nodePorts, nodeResourcesFit,
+  nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodePorts, nodeResourcesFit,
+  volumeRestrictionsFilter,
+  volumeBindingFilter,
+  topologySpreadFilter,
+  podAffinityFilter,
+  podAntiAffinityFilter,
 ];

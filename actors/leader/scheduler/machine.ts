@@ -18,14 +18,14 @@ import { startRoot } from '../../root.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 import { bindOp, isForScheduler, preemptOp, schedulerName, unschedulableOp } from './bind.ts';
 import { concerns, noticeChanges, thereAlready } from './notice.ts';
-import { placePod } from './placement.ts';
-import { preempt } from './preemption.ts';
-import type { Preemption } from './preemption.ts';
+import { decide } from './decision.ts';
+import type { Wait } from './decision.ts';
+import { profileOf } from './profile.ts';
+import type { Profile } from './profile.ts';
 import {
-  createPodQueue, drop, hasPod, moveOne, nextDueMs, pendingByPlace, retry, setAside, takePod,
+  createPodQueue, drop, hasPod, moveOne, moveUp, nextDueMs, pendingByPlace, retry, setAside, takePod,
 } from './queue.ts';
 import type { PodQueue } from './queue.ts';
-import { candidateOf } from '../../../cluster/objects/requests.ts';
 import { assumePod, createView, forgetPod } from './view.ts';
 import type { ClusterView } from './view.ts';
 
@@ -48,7 +48,7 @@ type SchedulerEvent =
   | { readonly type: 'noted'; readonly refusal: Refusal; readonly outcome: SubmitOutcome };
 
 /** What was written of a pod that fits nowhere. */
-interface Refusal { readonly key: string; readonly pod: Pod; readonly room: Preemption | null }
+interface Refusal extends Wait { readonly key: string; readonly pod: Pod }
 
 interface Binding {
   readonly key: string;
@@ -68,9 +68,9 @@ interface SchedulerContext {
 
 export function createScheduler(services: PeerServices, term: Term): SchedulerActor {
   const recorder = createRecorder(services, schedulerName);
-  const view = createView();
+  const view = createView(), profile = profileOf(services.schedulingPolicy);
   const send = (event: SchedulerEvent): void => actor.send(event);
-  const machine = schedulerMachine(services, createCycle(services, term, view, recorder, send), view);
+  const machine = schedulerMachine(services, createCycle(services, term, view, profile, recorder, send), view, profile);
   const actor = startRoot(machine, { id: 'scheduler', clock: services.clock });
   return {
     changes(changes) {
@@ -89,17 +89,17 @@ export function createScheduler(services: PeerServices, term: Term): SchedulerAc
 }
 
 /** resting ⇄ turning ⇄ full, and ended for good when the term is over. */
-function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView) {
+function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView, profile: Profile) {
   const now = (): number => services.nowMs();
   return setup({
     types: { context: {} as SchedulerContext, events: {} as SchedulerEvent },
     actions: {
       notice: ({ context, event }) => {
-        if (event.type === 'changes') noticeChanges(view, context.queue, event.changes, now());
+        if (event.type === 'changes') noticeChanges(view, context.queue, event.changes, now(), profile);
       },
       turn: ({ context }) => {
         if (context.unseen === null) cycle.turn(context);
-        else noticeChanges(view, context.queue, someUnseen(context), now());
+        else noticeChanges(view, context.queue, someUnseen(context), now(), profile);
       },
       settle: ({ context, event }) => {
         if (event.type === 'bound') cycle.bound(context, event.bindings, event.outcome);
@@ -185,6 +185,7 @@ function createCycle(
   services: PeerServices,
   term: Term,
   view: ClusterView,
+  profile: Profile,
   recorder: Recorder,
   send: (event: SchedulerEvent) => void,
 ): Cycle {
@@ -233,25 +234,33 @@ function createCycle(
     }
     // A newer version of the pod: whatever was under way for the old one can't come true any more.
     if (item !== undefined) item.undecided = null;
+    const held = view.pods.get(key as ObjectKey)?.node;
     forgetPod(view, key as ObjectKey);
-    const candidate = candidateOf(pod), placement = placePod(candidate, view);
-    if (placement.node !== null) {
-      assumePod(view, key as ObjectKey, pod, placement.node);
-      return placement.node;
+    const decision = decide(pod, view, services.state(), profile);
+    // No change in the state announces that an assumed pod gave up its place.
+    if (held !== undefined && held !== decision.node) moveUp(context.queue, services.nowMs(), () => true);
+    if (decision.node !== null) assumePod(view, key as ObjectKey, pod, decision.node);
+    const { wait } = decision;
+    if (wait === null) return decision.node;
+    setAside(context.queue, key, wait.filters, services.nowMs());
+    if (decision.node === null) {
+      context.attempts[wait.reason === 'SchedulerError' ? 'error' : 'unschedulable'] += 1;
+      recorder.event(pod, 'Warning', 'FailedScheduling', wait.message, term);
+    } else if (item?.attempts === 1) {
+      // Reserving volumes is no failure: bind as soon as they are ready.
+      item.backoffUntilMs = 0;
     }
-    setAside(context.queue, key, placement.filters, services.nowMs());
-    context.attempts.unschedulable += 1;
-    recorder.event(pod, 'Warning', 'FailedScheduling', placement.message, term);
-    note(context, { key, pod, room: preempt(candidate, view, services.state()) }, placement.message);
+    note(context, { key, pod, ...wait });
     return null;
   }
 
   /** Why the pod waits, and who goes for it: all of it comes true, or nothing. */
-  function note(context: SchedulerContext, refusal: Refusal, message: string): void {
-    const { pod, room } = refusal, wallMs = services.wallMs();
+  function note(context: SchedulerContext, refusal: Refusal): void {
+    const { pod, room, message, reason } = refusal, wallMs = services.wallMs();
     const ops = [
-      unschedulableOp(pod, message, room?.node ?? '', wallMs),
+      unschedulableOp(pod, message, room?.node ?? '', wallMs, reason),
       ...(room?.victims ?? []).map((victim) => preemptOp(victim, wallMs)),
+      ...refusal.ops,
     ].filter((op) => op !== null);
     if (ops.length === 0) return;
     context.inFlight += 1;
@@ -293,13 +302,13 @@ function createCycle(
     services.trace('scheduler', 'bound', { pod: `${pod.metadata.namespace}/${pod.metadata.name}`, node });
   }
 
-  function noted(context: SchedulerContext, { key, pod, room }: Refusal, outcome: SubmitOutcome): void {
+  function noted(context: SchedulerContext, { key, pod, room, ops }: Refusal, outcome: SubmitOutcome): void {
     context.inFlight -= 1;
     const victims = room?.victims ?? [];
     if (!outcome.ok) {
       refused(context, outcome);
       // Somebody who was to go has changed, and nobody went.
-      if (victims.length > 0) moveOne(context.queue, key, services.nowMs());
+      if (victims.length + ops.length > 0) moveOne(context.queue, key, services.nowMs());
       return;
     }
     for (const victim of victims) {

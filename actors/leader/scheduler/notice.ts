@@ -2,7 +2,7 @@
 // pods that fitted nowhere get another chance where the change may help them.
 // What always holds: what the scheduler itself writes on a waiting pod (why it waits) wakes nobody.
 
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { storage } from '../../../cluster/objects/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { splitKey } from '../../../cluster/ids.ts';
@@ -12,24 +12,27 @@ import type { Change } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { isForScheduler } from './bind.ts';
-import { filters } from './filters.ts';
+import type { ClusterEvent } from './plugin.ts';
+import { defaultProfile } from './profile.ts';
+import type { Profile } from './profile.ts';
 import { drop, moveOne, moveUp, offer } from './queue.ts';
 import type { PodQueue } from './queue.ts';
 import { updateView } from './view.ts';
 import type { ClusterView } from './view.ts';
 
-const roomFilters = filters.filter(({ room }) => room === true).map(({ name }) => name);
+const watched = [
+  resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, resources.pods,
+];
+const prefixes = watched.map((resource) => `${resource}/`);
 
 /** Most changes are of other kinds: they need not wake the scheduler. */
 export function concerns({ key }: Change): boolean {
-  return key.startsWith(podsPrefix) || key.startsWith(nodesPrefix);
+  return prefixes.some((prefix) => key.startsWith(prefix));
 }
-
-const podsPrefix = `${resources.pods}/`, nodesPrefix = `${resources.nodes}/`;
 
 /** All that concerns the scheduler, as if it had just been made, and each as it is when its turn comes. */
 export function* thereAlready(state: () => State): Generator<Change, void, void> {
-  for (const resource of [resources.nodes, resources.pods]) {
+  for (const resource of watched) {
     for (const listed of list(state(), resource)) {
       const key = keyOf(resource, listed), object = get(state(), key);
       if (object === null) continue;
@@ -39,20 +42,20 @@ export function* thereAlready(state: () => State): Generator<Change, void, void>
 }
 
 export function noticeChanges(
-  view: ClusterView, queue: PodQueue, changes: readonly Change[], nowMs: number,
+  view: ClusterView, queue: PodQueue, changes: readonly Change[], nowMs: number, profile: Profile = defaultProfile,
 ): void {
   const helped = new Set<string>();
+  let nodeAdded = false;
   for (const change of changes) {
-    updateView(view, change);
-    const { resource } = splitKey(change.key);
-    if (resource === resources.nodes) for (const name of helpedByNode(change)) helped.add(name);
-    if (resource !== resources.pods) continue;
-    if (makesRoom(change)) for (const name of roomFilters) helped.add(name);
-    noticePod(queue, change, nowMs);
+    const event = applyChange(view, change);
+    if (splitKey(change.key).resource === resources.pods) noticePod(queue, change, nowMs);
+    if (event === null || queue.unschedulable === 0) continue;
+    if (event === 'nodeAdded') nodeAdded = true;
+    else for (const { name, helpedBy } of profile.filters) if (helpedBy(event)) helped.add(name);
   }
-  // A pod that was tried while there was no node at all has no objections: any change helps it.
-  if (helped.size > 0) {
-    moveUp(queue, nowMs, (filters) => filters.length === 0 || filters.some((name) => helped.has(name)));
+  if (nodeAdded) moveUp(queue, nowMs, () => true);
+  else if ([...helped].some((name) => (queue.rejections[name] ?? 0) > 0)) {
+    moveUp(queue, nowMs, (filters) => filters.some((name) => helped.has(name)));
   }
 }
 
@@ -77,29 +80,19 @@ function makesRoom({ type, object, previous }: Change): boolean {
   return held && (type === 'DELETED' || isEnded(now));
 }
 
-/** The filters whose objections a node's change may lift; a change for the worse lifts none. */
-function helpedByNode({ type, object, previous }: Change): readonly string[] {
-  if (type === 'DELETED') return [];
-  const node = object as Node, before = previous as Node | null;
-  if (before === null) return filters.map(({ name }) => name);
-  const helped: string[] = [];
-  const had = before.spec?.taints ?? [], has = node.spec?.taints ?? [];
-  if (before.spec?.unschedulable === true && node.spec?.unschedulable !== true) {
-    helped.push('NodeUnschedulable');
+/** Applies the change to the view, and says what it means to pods that are waiting. */
+function applyChange(view: ClusterView, change: Change): ClusterEvent | 'nodeAdded' | null {
+  const { type, key, object, previous } = change, { resource } = splitKey(key);
+  const before = view.pods.get(key);
+  updateView(view, change);
+  if (resource === resources.pods) {
+    const after = view.pods.get(key);
+    if (makesRoom(change) || (before !== undefined && before.node !== after?.node)) return { type: 'roomFreed' };
+    return after === before ? null : { type: 'podChanged' };
   }
-  if (
-    had.some(
-      (taint) => !has.some((one) => sameContent({ ...one, timeAdded: '' }, { ...taint, timeAdded: '' })),
-    )
-  ) {
-    helped.push('TaintToleration');
+  if (resource === resources.nodes) {
+    if (type === 'DELETED') return { type: 'nodeDeleted' };
+    return previous === null ? 'nodeAdded' : { type: 'nodeUpdated', node: object as Node, before: previous as Node };
   }
-  if (!sameContent(before.metadata.labels ?? {}, node.metadata.labels ?? {})) helped.push('NodeAffinity');
-  if (isReadyNode(node) && !isReadyNode(before)) helped.push('NodeReady');
-  if (!sameContent(offers(before), offers(node))) helped.push('NodeResourcesFit');
-  return helped;
+  return { type: resource === resources.namespaces ? 'namespaceChanged' : 'storageChanged' };
 }
-
-const isReadyNode = ({ status }: Node): boolean =>
-  conditionOf(status?.conditions, 'Ready')?.status === 'True';
-const offers = ({ status }: Node): unknown => status?.allocatable ?? status?.capacity ?? {};

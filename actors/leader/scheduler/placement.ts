@@ -1,10 +1,13 @@
 // Where one pod goes, and why nowhere: the filters, the scores and the rule for ties put together.
-// What always holds: the answer is a function of the pod and the view; nodes are looked at in name order.
+// The answer is a function of the pod, the view and the profile.
 
-import { hashText } from '../../../cluster/random.ts';
-import { filters } from './filters.ts';
+import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
+import { hash32, hashText } from '../../../cluster/random.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
-import { scores } from './scores.ts';
+import type { Filter, NodeCheck } from './plugin.ts';
+import { defaultProfile, policyPlugin } from './profile.ts';
+import type { Profile } from './profile.ts';
+import { tally } from './tally.ts';
 import { nodesPromised } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
@@ -16,27 +19,89 @@ export type Placement =
       readonly filters: readonly string[];
     };
 
-export function placePod(candidate: Candidate, view: ClusterView): Placement {
-  const feasible: NodeView[] = [];
-  const reasons = new Map<string, number>(), objecting = new Set<string>();
-  const promised = nodesPromised(view, candidate);
-  for (const node of view.ordered) {
-    if (isFeasible(candidate, promised.get(node.name) ?? node, reasons, objecting)) feasible.push(node);
-  }
-  // Where others went for it, it goes.
-  const nominated = candidate.pod.status?.nominatedNodeName;
-  const best = feasible.find(({ name }) => name === nominated) ?? bestOf(candidate, feasible);
-  if (best !== null) return { node: best.name };
-  return { node: null, message: refusalText(view.ordered.length, reasons), filters: [...objecting].sort() };
+/** Throws a PolicyError if the profile's policy fails. */
+export function placePod(candidate: Candidate, view: ClusterView, profile: Profile = defaultProfile): Placement {
+  const count = view.ordered.length;
+  if (count === 0) return { node: null, message: 'no nodes available to schedule pods', filters: [] };
+  const checks = prepareChecks(candidate, view, profile);
+  if ('reason' in checks) return refusal(count, [checks.reason], [checks.filter.name]);
+  const search = (nodes: readonly NodeView[]): Placement => searchNodes(candidate, view, profile, checks, nodes);
+  const shortcut = view.nodes.get(expectedNode(candidate) ?? '');
+  const placement = shortcut === undefined ? null : search([shortcut]);
+  return placement !== null && placement.node !== null ? placement : search(view.ordered);
 }
 
+/** The node where room was made for the pod, or the only one that its affinity allows, as for a DaemonSet. */
+function expectedNode({ pod: { spec, status } }: Candidate): string | undefined {
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const named = terms?.length === 1 ? terms[0]?.matchFields?.find(({ operator }) => operator === 'In') : undefined;
+  return status?.nominatedNodeName ?? named?.values?.[0];
+}
+
+export interface PreparedFilter { readonly filter: Filter; readonly check: NodeCheck }
+
+/** The filters that apply to this pod, or the first that rejects it outright. */
+export function prepareChecks(
+  candidate: Candidate, view: ClusterView, profile: Profile,
+): readonly PreparedFilter[] | { readonly filter: Filter; readonly reason: string } {
+  const checks: PreparedFilter[] = [];
+  for (const filter of profile.filters) {
+    const check = filter.prepare(candidate, view);
+    if (typeof check === 'string') return { filter, reason: check };
+    if (check !== null) checks.push({ filter, check });
+  }
+  return checks;
+}
+
+function searchNodes(
+  candidate: Candidate, view: ClusterView, profile: Profile, checks: readonly PreparedFilter[],
+  nodes: readonly NodeView[],
+): Placement {
+  const reasons = new Map<string, number>(), objecting = new Set<string>();
+  const promised = nodesPromised(view, candidate), enough = profile.nodesToScore(nodes.length);
+  // A search that may stop early strides through the nodes, because neighbours by name tend to share a zone.
+  const stride = enough < nodes.length ? strideFor(nodes.length) : 1;
+  let at = enough < nodes.length ? hashText(candidate.pod.metadata.uid) % nodes.length : 0;
+  for (let left = nodes.length; left > 0;) {
+    let feasible: NodeView[] = [];
+    for (; left > 0 && feasible.length < enough; left--, at = (at + stride) % nodes.length) {
+      const node = nodes[at] as NodeView, counted = promised.size === 0 ? node : promised.get(node.name) ?? node;
+      if (isFeasible(checks, counted, reasons, objecting)) feasible.push(node);
+    }
+    if (feasible.length === 0) break;
+    const verdicts = profile.evaluate?.(candidate, feasible, view) ?? [];
+    const totals = new Float64Array(feasible.length);
+    let accepted = 0;
+    for (const verdict of verdicts) {
+      if (typeof verdict === 'number') totals[accepted++] = verdict;
+      else tally(reasons, verdict, 1);
+    }
+    if (accepted < verdicts.length) {
+      objecting.add(policyPlugin);
+      feasible = feasible.filter((_, index) => typeof verdicts[index] === 'number');
+    }
+    const best = bestOf(candidate, view, profile, feasible, totals);
+    if (best !== null) return { node: best.name };
+  }
+  return refusal(nodes.length, [...reasons].map(([reason, count]) => `${count} ${reason}`), [...objecting]);
+}
+
+/** Coprime to the count, so that every node is visited, and near the golden ratio, so that visits spread evenly. */
+function strideFor(count: number): number {
+  let stride = Math.floor(count * 0.618);
+  while (gcd(stride, count) !== 1) stride += 1;
+  return stride;
+}
+
+const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b));
+
 function isFeasible(
-  candidate: Candidate, node: NodeView, reasons: Map<string, number>, objecting: Set<string>,
+  checks: readonly PreparedFilter[], node: NodeView, reasons: Map<string, number>, objecting: Set<string>,
 ): boolean {
-  for (const filter of filters) {
-    const objections = filter.explain(candidate, node);
+  for (const { filter, check } of checks) {
+    const objections = check(node);
     if (objections.length === 0) continue;
-    for (const reason of objections) reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
+    for (const reason of objections) tally(reasons, reason, 1);
     objecting.add(filter.name);
     return false;
   }
@@ -47,25 +112,27 @@ function isFeasible(
  * `0/3 nodes are available: 1 Insufficient cpu, 2 node(s) were unschedulable.`, sorted as Kubernetes sorts
  * it.
  */
-function refusalText(nodes: number, reasons: ReadonlyMap<string, number>): string {
-  if (nodes === 0) return 'no nodes available to schedule pods';
-  const parts = [...reasons].map(([reason, count]) => `${count} ${reason}`).sort();
-  return `0/${nodes} nodes are available: ${parts.join(', ')}.`;
+function refusal(nodes: number, reasons: readonly string[], filters: readonly string[]): Placement {
+  const parts = reasons.toSorted().slice(0, schedulerLimits.reasonsMax);
+  if (parts.length < reasons.length) parts.push(`and ${reasons.length - parts.length} more reasons`);
+  return { node: null, message: `0/${nodes} nodes are available: ${parts.join(', ')}.`, filters: filters.toSorted() };
 }
 
-/** The highest sum of weighted scores; of equals, the one with fewer pods; then by a hash of pod and node. */
-function bestOf(candidate: Candidate, nodes: readonly NodeView[]): NodeView | null {
+/** The node with the highest sum of weighted scores. `totals` starts with the policy's own scores. */
+function bestOf(
+  candidate: Candidate, view: ClusterView, profile: Profile, nodes: readonly NodeView[], totals: Float64Array,
+): NodeView | null {
   const first = nodes[0];
   if (first === undefined || nodes.length === 1) return first ?? null;
-  const totals = new Array<number>(nodes.length).fill(0);
-  for (const { weight, rate } of scores) {
-    const rates = rate(candidate, nodes);
-    for (let at = 0; at < totals.length; at++) totals[at] = (totals[at] ?? 0) + weight * (rates[at] ?? 0);
+  for (const { weight, rate } of profile.scores) {
+    const rates = rate(candidate, nodes, view);
+    for (let at = 0; at < rates.length; at++) totals[at] = (totals[at] ?? 0) + weight * (rates[at] ?? 0);
   }
+  const podHash = hashText(`${candidate.pod.metadata.uid}/`);
   let best = first, bestTotal = totals[0] ?? 0;
   for (let at = 1; at < nodes.length; at++) {
     const node = nodes[at] ?? best, total = totals[at] ?? 0;
-    if (total > bestTotal || (total === bestTotal && winsTie(candidate, node, best))) {
+    if (total > bestTotal || (total === bestTotal && winsTie(profile, podHash, node, best))) {
       best = node;
       bestTotal = total;
     }
@@ -74,8 +141,11 @@ function bestOf(candidate: Candidate, nodes: readonly NodeView[]): NodeView | nu
 }
 
 /** The hash spreads pods of different owners over equal nodes; names decide where even it is equal. */
-function winsTie({ pod }: Candidate, a: NodeView, b: NodeView): boolean {
-  if (a.used.pods !== b.used.pods) return a.used.pods < b.used.pods;
-  const left = hashText(`${pod.metadata.uid}/${a.name}`), right = hashText(`${pod.metadata.uid}/${b.name}`);
-  return left !== right ? left < right : a.name < b.name;
+function winsTie({ ties }: Profile, podHash: number, a: NodeView, b: NodeView): boolean {
+  if (ties === 'name') return a.name < b.name;
+  if (ties === 'fewest-pods' && a.used.pods !== b.used.pods) return a.used.pods < b.used.pods;
+  const left = hashText(a.name, podHash), right = hashText(b.name, podHash);
+  if (left === right) return a.name < b.name;
+  // FNV gives similar names similar hashes, so a uniform choice needs a second mix.
+  return ties === 'random' ? hash32(left) < hash32(right) : left < right;
 }

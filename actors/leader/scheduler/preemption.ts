@@ -12,8 +12,9 @@ import { limits } from '../../../cluster/limits.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { compareRanks, isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { filters } from './filters.ts';
-import type { Filter } from './filters.ts';
+import { prepareChecks } from './placement.ts';
+import { defaultProfile } from './profile.ts';
+import type { Profile } from './profile.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { countPod, nodesPromised, trialOf, weightOf } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
@@ -27,12 +28,16 @@ export interface Preemption {
 interface Choice extends Preemption { readonly rank: readonly number[] }
 
 /** Null: nobody could make room for it. */
-export function preempt(candidate: Candidate, view: ClusterView, state: State): Preemption | null {
+export function preempt(
+  candidate: Candidate, view: ClusterView, state: State, profile: Profile = defaultProfile,
+): Preemption | null {
   const { pod: { spec, status } } = candidate;
   if (spec.preemptionPolicy === 'Never') return null;
+  const tests = testsOf(candidate, view, profile);
+  if (tests === null) return null;
   const promised = nodesPromised(view, candidate);
   const choiceAt = (node: NodeView): Choice | null =>
-    choiceOn(candidate, promised.get(node.name) ?? node, state);
+    choiceOn(candidate, promised.get(node.name) ?? node, state, tests);
   const nominated = view.nodes.get(status?.nominatedNodeName ?? '');
   const pending = nominated === undefined ? null : choiceAt(nominated);
   if (pending?.victims.length === 0) return pending;
@@ -46,27 +51,36 @@ export function preempt(candidate: Candidate, view: ClusterView, state: State): 
   return best;
 }
 
-const [roomy, lasting] = [true, undefined].map((kind) => filters.filter(({ room }) => room === kind));
+/** Whether a node passes the filters that preemption can't influence, and whether it passes the others. */
+interface Tests { readonly suits: (node: NodeView) => boolean; readonly hasRoom: (node: NodeView) => boolean }
 
-const isContent = (some: readonly Filter[] | undefined, candidate: Candidate, node: NodeView): boolean =>
-  some?.every(({ explain }) => explain(candidate, node).length === 0) ?? true;
+function testsOf(candidate: Candidate, view: ClusterView, profile: Profile): Tests | null {
+  const checks = prepareChecks(candidate, view, profile);
+  if ('reason' in checks) return null;
+  const passes = (node: NodeView, room: true | undefined): boolean =>
+    checks.every(({ filter, check }) => filter.room !== room || check(node).length === 0);
+  return {
+    suits: (node) => passes(node, undefined),
+    hasRoom: (node) => passes(node, true) && typeof profile.evaluate?.(candidate, [node], view)[0] !== 'string',
+  };
+}
 
-function choiceOn(candidate: Candidate, node: NodeView, state: State): Choice | null {
+function choiceOn(candidate: Candidate, node: NodeView, state: State, { suits, hasRoom }: Tests): Choice | null {
   const { priority } = candidate;
   if (![...node.priorities.keys()].some((each) => each < priority)) return null;
-  if (!isContent(lasting, candidate, node)) return null;
+  if (!suits(node)) return null;
   const lower = podsOnNode(state, node.name)
     .filter((pod) => !isEnded(pod) && weightOf(pod).priority < priority);
   const trial = trialOf(node);
   for (const pod of lower) countPod(trial, weightOf(pod), -1);
-  if (!isContent(roomy, candidate, trial)) return null;
+  if (!hasRoom(trial)) return null;
   const staying = lower.filter((pod) => !isTerminating(pod)).map((pod) => ({ pod, rank: importance(pod) }))
     .sort((a, b) => compareRanks(a.rank, b.rank)).map(({ pod }) => pod);
   const missed = beyondBudgets(state, staying), victims: Pod[] = [];
   const [first, then] = [true, false].map((is) => staying.filter((each) => missed.has(each) === is));
   for (const pod of [...first ?? [], ...then ?? []]) {
     countPod(trial, weightOf(pod), 1);
-    if (isContent(roomy, candidate, trial)) continue;
+    if (hasRoom(trial)) continue;
     countPod(trial, weightOf(pod), -1);
     victims.push(pod);
   }

@@ -12,6 +12,8 @@ export interface PodQueue {
   readonly active: Heap;
   readonly waiting: Heap;
   unschedulable: number;
+  /** Unschedulable pods by the filters that rejected them, so that most changes need no scan of the queue. */
+  readonly rejections: Record<string, number>;
 }
 
 export interface QueuedPod {
@@ -34,7 +36,7 @@ export interface QueuedPod {
 }
 
 export const createPodQueue = (): PodQueue =>
-  ({ items: {}, active: createHeap(), waiting: createHeap(), unschedulable: 0 });
+  ({ items: {}, active: createHeap(), waiting: createHeap(), unschedulable: 0, rejections: {} });
 
 /** A pod without a node. One that is queued already stays where it is. */
 export function offer(queue: PodQueue, key: string, uid: string, priority: number): void {
@@ -87,6 +89,7 @@ export function setAside(queue: PodQueue, key: string, filters: readonly string[
   item.filters = filters;
   item.place = 'unschedulable';
   queue.unschedulable += 1;
+  for (const name of filters) queue.rejections[name] = (queue.rejections[name] ?? 0) + 1;
   item.entry = push(queue.waiting, nowMs + limits.unschedulableRetryMs, key);
 }
 
@@ -159,7 +162,9 @@ function backOff(item: QueuedPod, nowMs: number): void {
 }
 
 function leave(queue: PodQueue, item: QueuedPod): void {
-  if (item.place === 'unschedulable') queue.unschedulable -= 1;
+  if (item.place !== 'unschedulable') return;
+  queue.unschedulable -= 1;
+  for (const name of item.filters) queue.rejections[name] = (queue.rejections[name] ?? 0) - 1;
   item.entry = 0;
 }
 

@@ -4,15 +4,10 @@
 // What always holds: scores are integers, so the sum has no rounding that could differ between machines.
 
 import { tolerates } from '../node/eviction.ts';
-import type { Candidate } from '../../../cluster/objects/requests.ts';
-import type { NodeView } from './view.ts';
-
-export interface Score {
-  readonly name: string;
-  readonly weight: number;
-  /** From 0 to 100 for each node, in the order of `nodes`. */
-  readonly rate: (candidate: Candidate, nodes: readonly NodeView[]) => readonly number[];
-}
+import { nodeAffinityScore } from './node-affinity.ts';
+import type { Score } from './plugin.ts';
+import { podAffinityScore } from './pod-affinity.ts';
+import { topologySpreadScore } from './topology-spread.ts';
 
 /** Rather where more stays free. */
 const leastAllocated: Score = {
@@ -51,11 +46,12 @@ const taintToleration: Score = {
   })),
 };
 
-/** Rather where fewer pods of the same controller are. */
+/** Rather where fewer pods of the same controller are. A pod's own spread constraints replace it. */
 const spread: Score = {
   name: 'Spread',
   weight: 2,
-  rate: ({ owner }, nodes) => (owner === null ? nodes.map(() => 0)
+  rate: ({ owner, pod }, nodes) => (owner === null || (pod.spec.topologySpreadConstraints ?? []).length > 0
+    ? nodes.map(() => 0)
     : fewest(nodes.map(({ owners }) => owners.get(owner) ?? 0))),
 };
 
@@ -65,4 +61,9 @@ function fewest(counts: readonly number[]): readonly number[] {
   return counts.map((n) => (most === 0 ? 100 : Math.floor(((most - n) * 100) / most)));
 }
 
-export const scores: readonly Score[] = [leastAllocated, balancedAllocation, taintToleration, spread];
+export const scores: readonly Score[] = [
+  leastAllocated, balancedAllocation, taintToleration, spread,
+  nodeAffinityScore,
+  podAffinityScore,
+  topologySpreadScore,
+];

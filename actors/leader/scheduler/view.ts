@@ -15,15 +15,23 @@ import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { lowerBound } from '../../../cluster/state/order.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import { canonicalText } from '../../../cluster/canonical.ts';
-import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
+import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { isForScheduler } from './bind.ts';
 import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
 import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
+import type { Labels } from '../../../cluster/objects/selector.ts';
+import { sameLabels } from './plugin.ts';
+import { PodIndex } from './pod-index.ts';
+import type { PodGroup } from './pod-index.ts';
+import { claimKeysOf, createStorageView, updateStorageView } from './storage-view.ts';
+import type { StorageView } from './storage-view.ts';
+import { tally } from './tally.ts';
 
 export interface NodeView {
   readonly name: string;
   node: Node;
+  labels: ReadonlyMap<string, string>;
   ready: boolean;
   /** NoSchedule and NoExecute; the others only lower the score. */
   taints: readonly Taint[];
@@ -38,14 +46,20 @@ export interface NodeView {
   readonly owners: Map<string, number>;
   /** Pods by their priority. */
   readonly priorities: Map<number, number>;
+  /** In a trial copy: the pods added (1) or removed (-1), which the cluster-wide indexes don't know about. */
+  readonly trial: Map<Pod, number> | null;
+  /** Free thousandths of each GPU, if the owner of the view accounts for single devices. */
+  gpus: readonly number[] | null;
 }
 
 /** What a pod counts for on its node. */
 export interface Weight {
-  readonly request: PodRequest; readonly owner: string | null; readonly priority: number;
+  readonly pod: Pod; readonly request: PodRequest; readonly owner: string | null; readonly priority: number;
 }
 
-interface Placed extends Weight { readonly uid: string; readonly node: string; assumed: boolean }
+interface Placed extends Weight {
+  readonly uid: string; readonly node: string; readonly group: PodGroup; pod: Pod; assumed: boolean;
+}
 
 interface Nominated extends Weight { readonly node: string }
 
@@ -58,13 +72,21 @@ export interface ClusterView {
   readonly podsByNode: Map<string, Set<ObjectKey>>;
   /** Pods that wait until there is room for them on a node, where it is being made. */
   readonly nominated: Map<ObjectKey, Nominated>;
+  readonly index: PodIndex;
+  readonly namespaces: Map<string, Labels>;
+  readonly storage: StorageView;
+  /** A cache for topology spread, cleared when nodes, their labels or their taints change. */
+  readonly domainCounts: Map<string, number>;
 }
 
-export const createView = (): ClusterView =>
-  ({ nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map() });
+export const createView = (): ClusterView => ({
+  nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
+  index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), domainCounts: new Map(),
+});
 
 /** Takes in one applied change. */
-export function updateView(view: ClusterView, { type, key, object }: Change): void {
+export function updateView(view: ClusterView, change: Change): void {
+  const { type, key, object } = change;
   const { resource } = splitKey(key);
   if (resource === resources.nodes) {
     if (type === 'DELETED') dropNode(view, object.metadata.name);
@@ -73,12 +95,15 @@ export function updateView(view: ClusterView, { type, key, object }: Change): vo
     if (type !== 'DELETED') return seePod(view, key, object as Pod);
     removePod(view, key);
     view.nominated.delete(key);
-  }
+  } else if (resource === resources.namespaces) {
+    if (type === 'DELETED') view.namespaces.delete(object.metadata.name);
+    else view.namespaces.set(object.metadata.name, object.metadata.labels ?? {});
+  } else updateStorageView(view.storage, change);
 }
 
 /** Counts a pod on a node before the state shows it there. */
 export function assumePod(view: ClusterView, key: ObjectKey, pod: Pod, node: string): void {
-  addPod(view, key, placedOf(pod, node, true));
+  addPod(view, key, pod, node, true);
 }
 
 /** Takes an assumed pod back; one that the state shows stays. */
@@ -106,6 +131,7 @@ export function viewText(view: ClusterView): string {
 function seeNode(view: ClusterView, node: Node): void {
   const { name } = node.metadata;
   const known = view.nodes.get(name);
+  if (known === undefined || !sameTopology(known.node, node)) view.domainCounts.clear();
   if (known !== undefined) {
     Object.assign(known, factsOf(node));
     return;
@@ -116,6 +142,8 @@ function seeNode(view: ClusterView, node: Node): void {
     hostPorts: new Map(),
     owners: new Map(),
     priorities: new Map(),
+    trial: null,
+    gpus: null,
     used: {
       cpuMilli: 0,
       memoryBytes: 0,
@@ -134,12 +162,18 @@ function seeNode(view: ClusterView, node: Node): void {
   }
 }
 
-function factsOf(node: Node): Pick<NodeView, 'node' | 'ready' | 'taints' | 'softTaints' | 'allocatable'> {
+export const sameTopology = (a: Node, b: Node): boolean =>
+  sameLabels(a, b) && sameContent(a.spec?.taints ?? [], b.spec?.taints ?? []);
+
+export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
+
+function factsOf(node: Node): Pick<NodeView, 'node' | 'labels' | 'ready' | 'taints' | 'softTaints' | 'allocatable'> {
   const taints = node.spec?.taints ?? [];
   const list = node.status?.allocatable ?? node.status?.capacity;
   return {
     node,
-    ready: conditionOf(node.status?.conditions, 'Ready')?.status === 'True',
+    labels: new Map(Object.entries(node.metadata.labels ?? {})),
+    ready: isReadyNode(node),
     taints: taints.filter(({ effect }) => effect !== 'PreferNoSchedule'),
     softTaints: taints.filter(({ effect }) => effect === 'PreferNoSchedule'),
     allocatable: {
@@ -153,6 +187,7 @@ function factsOf(node: Node): Pick<NodeView, 'node' | 'ready' | 'taints' | 'soft
 
 function dropNode(view: ClusterView, name: string): void {
   view.nodes.delete(name);
+  view.domainCounts.clear();
   view.ordered = view.ordered.filter((one) => one.name !== name);
 }
 
@@ -160,7 +195,7 @@ function dropNode(view: ClusterView, name: string): void {
 export function trialOf(node: NodeView): NodeView {
   return {
     ...node, used: { ...node.used, others: new Map(node.used.others) }, owners: new Map(node.owners),
-    priorities: new Map(node.priorities),
+    priorities: new Map(node.priorities), trial: new Map(node.trial),
     hostPorts: new Map([...node.hostPorts].map(([port, ips]) => [port, new Map(ips)])),
   };
 }
@@ -190,10 +225,7 @@ export function nodesPromised(
 // ── pods ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 export const weightOf = (pod: Pod): Weight =>
-  ({ request: requestOf(pod), owner: controllerOf(pod)?.uid ?? null, priority: pod.spec.priority ?? 0 });
-
-const placedOf = (pod: Pod, node: string, assumed: boolean): Placed =>
-  ({ uid: pod.metadata.uid, node, ...weightOf(pod), assumed });
+  ({ pod, request: requestOf(pod), owner: controllerOf(pod)?.uid ?? null, priority: pod.spec.priority ?? 0 });
 
 function nominate(view: ClusterView, key: ObjectKey, pod: Pod): void {
   const { nominatedNodeName: node = '' } = pod.status ?? {};
@@ -215,12 +247,15 @@ function seePod(view: ClusterView, key: ObjectKey, pod: Pod): void {
     if (known !== undefined) removePod(view, key);
     return;
   }
-  if (known?.uid === pod.metadata.uid && known.node === node && !known.assumed) return;
-  addPod(view, key, placedOf(pod, node, false));
+  const counted = known?.uid === pod.metadata.uid && known.node === node && !known.assumed;
+  if (counted && sameLabels(known.pod, pod) && known.group.terminating === isTerminating(pod)) known.pod = pod;
+  else addPod(view, key, pod, node, false);
 }
 
-function addPod(view: ClusterView, key: ObjectKey, placed: Placed): void {
+function addPod(view: ClusterView, key: ObjectKey, pod: Pod, name: string, assumed: boolean): void {
   removePod(view, key);
+  const placed = { uid: pod.metadata.uid, node: name, group: view.index.add(pod, name), assumed, ...weightOf(pod) };
+  for (const claim of claimKeysOf(pod)) tally(view.storage.users, claim, 1);
   view.pods.set(key, placed);
   const there = view.podsByNode.get(placed.node) ?? new Set();
   view.podsByNode.set(placed.node, there.add(key));
@@ -232,6 +267,8 @@ function removePod(view: ClusterView, key: ObjectKey): void {
   const placed = view.pods.get(key);
   if (placed === undefined) return;
   view.pods.delete(key);
+  view.index.remove(placed.group, placed.node);
+  for (const claim of claimKeysOf(placed.pod)) tally(view.storage.users, claim, -1);
   const there = view.podsByNode.get(placed.node);
   there?.delete(key);
   if (there?.size === 0) view.podsByNode.delete(placed.node);
@@ -239,7 +276,8 @@ function removePod(view: ClusterView, key: ObjectKey): void {
   if (node !== undefined) countPod(node, placed, -1);
 }
 
-export function countPod(node: NodeView, { request, owner, priority }: Weight, sign: 1 | -1): void {
+export function countPod(node: NodeView, { pod, request, owner, priority }: Weight, sign: 1 | -1): void {
+  if (node.trial !== null) tally(node.trial, pod, sign);
   const { used } = node;
   used.pods += sign;
   used.cpuMilli += sign * request.cpuMilli;
@@ -255,12 +293,6 @@ export function countPod(node: NodeView, { request, owner, priority }: Weight, s
     tally(ips, ip, sign);
     if (ips.size === 0) node.hostPorts.delete(protocolPort);
   }
-}
-
-function tally<K>(map: Map<K, number>, name: K, by: number): void {
-  const n = (map.get(name) ?? 0) + by;
-  if (n === 0) map.delete(name);
-  else map.set(name, n);
 }
 
 /** Whether a pod that is placed there holds this port on an address that overlaps. */

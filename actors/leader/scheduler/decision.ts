@@ -1,0 +1,48 @@
+// Decides what happens to one waiting pod: bind it, reserve its volumes, preempt for it, or leave it Pending.
+
+import { candidateOf } from '../../../cluster/objects/requests.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Op } from '../../../cluster/state/types.ts';
+import { placePod } from './placement.ts';
+import { preempt } from './preemption.ts';
+import type { Preemption } from './preemption.ts';
+import { PolicyError, policyPlugin } from './profile.ts';
+import type { Profile } from './profile.ts';
+import type { ClusterView } from './view.ts';
+import { reserveVolumes, volumeBindingFilter } from './volume-binding.ts';
+
+export interface Decision {
+  /** Where to count the pod from now on, even while it waits for its volumes. */
+  readonly node: string | null;
+  /** Null if the pod can be bound now. */
+  readonly wait: Wait | null;
+}
+
+export interface Wait {
+  readonly reason: 'Unschedulable' | 'WaitingForVolumes' | 'SchedulerError';
+  readonly message: string;
+  /** The filters whose events should trigger the next attempt. */
+  readonly filters: readonly string[];
+  /** The node to nominate, which keeps the pod's room across a change of leader. */
+  readonly room: Preemption | null;
+  readonly ops: readonly Op[];
+}
+
+export function decide(pod: Pod, view: ClusterView, state: State, profile: Profile): Decision {
+  try {
+    const candidate = candidateOf(pod), placement = placePod(candidate, view, profile);
+    if (placement.node === null) {
+      const { message, filters } = placement, room = preempt(candidate, view, state, profile);
+      return { node: null, wait: { reason: 'Unschedulable', message, filters, room, ops: [] } };
+    }
+    const { node } = placement, reservation = reserveVolumes(pod, view, node);
+    if (reservation === null) return { node, wait: null };
+    const filters = [volumeBindingFilter.name];
+    return { node, wait: { reason: 'WaitingForVolumes', ...reservation, filters, room: { node, victims: [] } } };
+  } catch (error) {
+    if (!(error instanceof PolicyError)) throw error;
+    const { message } = error;
+    return { node: null, wait: { reason: 'SchedulerError', message, filters: [policyPlugin], room: null, ops: [] } };
+  }
+}

@@ -1,0 +1,46 @@
+// The interfaces of filters and scores. To add one, write a file and list it in filters.ts or scores.ts.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import type { Candidate } from '../../../cluster/objects/requests.ts';
+import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+export interface Filter {
+  readonly name: string;
+  /** Its verdict depends on the pods on the node, so preemption may change it. */
+  readonly room?: true;
+  /** Runs once per pod. Returns the check for each node, null to accept all nodes, or a reason to reject all. */
+  readonly prepare: (candidate: Candidate, view: ClusterView) => NodeCheck | string | null;
+  /** Whether pods that it rejected deserve another try. A new node always earns one. */
+  readonly helpedBy: (event: ClusterEvent) => boolean;
+}
+
+/** Returns the reasons to reject the node, or `content` if there are none. */
+export type NodeCheck = (node: NodeView) => readonly string[];
+
+export const content: readonly string[] = [];
+
+export interface Score {
+  readonly name: string;
+  readonly weight: number;
+  /** From 0 to 100 for each node, in the order of `nodes`; empty if it has no preference. */
+  readonly rate: (candidate: Candidate, nodes: readonly NodeView[], view: ClusterView) => readonly number[];
+}
+
+export type ClusterEvent =
+  | { readonly type: 'nodeUpdated'; readonly node: Node; readonly before: Node }
+  /** A pod was bound, or a bound pod was relabelled or began to terminate. */
+  | { readonly type: 'podChanged' }
+  | { readonly type: 'nodeDeleted' | 'roomFreed' | 'namespaceChanged' | 'storageChanged' };
+
+export const sameLabels = (a: KubeObject, b: KubeObject): boolean =>
+  a.metadata.labels === b.metadata.labels || sameContent(a.metadata.labels ?? {}, b.metadata.labels ?? {});
+
+export const isNodeRelabelled = (event: ClusterEvent): boolean =>
+  event.type === 'nodeUpdated' && !sameLabels(event.node, event.before);
+
+/** Maps the lowest value to 0 and the highest to 100. */
+export function normalize(values: readonly number[], lowest = values.reduce((a, b) => Math.min(a, b))): number[] {
+  const range = values.reduce((a, b) => Math.max(a, b)) - lowest;
+  return values.map((value) => (range === 0 ? 0 : Math.floor(((value - lowest) * 100) / range)));
+}

@@ -1,0 +1,96 @@
+// Turns a policy into the filters and scores to run. A policy is user code, so every answer is checked, and a
+// failure becomes a PolicyError, which leaves one pod Pending instead of crashing the leader.
+
+import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
+import type { Candidate } from '../../../cluster/objects/requests.ts';
+import { filters } from './filters.ts';
+import { content } from './plugin.ts';
+import type { Filter, Score } from './plugin.ts';
+import type { SchedulingPolicy, Verdict } from './policy.ts';
+import { scores } from './scores.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+export interface Profile {
+  readonly filters: readonly Filter[];
+  readonly scores: readonly Score[];
+  /** The policy's weighted score, or its reason to reject, for each node. */
+  readonly evaluate: ((pod: Candidate, nodes: readonly NodeView[], view: ClusterView) => readonly Verdict[]) | null;
+  readonly ties: NonNullable<SchedulingPolicy['ties']>;
+  /** How many feasible nodes are enough in a cluster of this size. */
+  readonly nodesToScore: (nodes: number) => number;
+}
+
+export class PolicyError extends Error {}
+
+/** The name of a policy's own filter and score. */
+export const policyPlugin = 'Policy';
+
+/** A policy's own score replaces these. The other scores express what pods and nodes ask for, so they stay. */
+const replacedScores = new Set(['LeastAllocated', 'BalancedAllocation', 'Spread']);
+
+export function profileOf(policy: SchedulingPolicy = {}): Profile {
+  const { weights = {}, disabledFilters = [], ties = 'fewest-pods' } = policy;
+  const evaluate = evaluatorOf(policy, weights[policyPlugin] ?? 1);
+  const percentage = policy.percentageOfNodesToScore ?? (evaluate === null ? null : 100);
+  const weightOf = ({ name, weight }: Score): number =>
+    weights[name] ?? (evaluate !== null && replacedScores.has(name) ? 0 : weight);
+  return {
+    filters: [...filters.filter(({ name }) => !disabledFilters.includes(name)), filterOf(policy)],
+    scores: scores.map((score) => ({ ...score, weight: weightOf(score) })).filter(({ weight }) => weight !== 0),
+    evaluate,
+    ties,
+    nodesToScore: (nodes) => (percentage === null ? schedulerLimits.scoredNodesDefault
+      : Math.max(schedulerLimits.scoredNodesMin, Math.ceil((nodes * percentage) / 100))),
+  };
+}
+
+export const defaultProfile: Profile = profileOf();
+
+function filterOf({ filter }: SchedulingPolicy): Filter {
+  return {
+    name: policyPlugin,
+    room: true,
+    helpedBy: () => true,
+    prepare(pod, view) {
+      if (filter === undefined) return null;
+      const cluster = { nodes: view.ordered };
+      return (node) => guarded(() => {
+        const reason = filter(pod, node, cluster) ?? null;
+        if (reason === null) return content;
+        if (typeof reason === 'string') return [clip(reason)];
+        throw new Error(`filter returned ${String(reason)}; return a reason to reject the node, or null`);
+      });
+    },
+  };
+}
+
+function evaluatorOf({ score, evaluate }: SchedulingPolicy, weight: number): Profile['evaluate'] {
+  if (score === undefined && evaluate === undefined) return null;
+  return (pod, nodes, view) => guarded(() => {
+    const cluster = { nodes: view.ordered };
+    const verdicts: unknown = score === undefined ? evaluate?.(pod, nodes, cluster)
+      : nodes.map((node) => score(pod, node, cluster));
+    if (!Array.isArray(verdicts) || verdicts.length !== nodes.length) {
+      throw new Error(`expected a list with one score or reason for each of ${nodes.length} nodes`);
+    }
+    return nodes.map(({ name }, at) => {
+      const verdict: unknown = verdicts[at];
+      if (typeof verdict === 'number' && Number.isFinite(verdict)) return verdict * weight;
+      if (typeof verdict === 'string') return clip(verdict);
+      throw new Error(`the score for ${name} is ${String(verdict)}; return a finite number`);
+    });
+  });
+}
+
+function guarded<T>(run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    throw new PolicyError(`the scheduling policy failed: ${clip(message)}`, { cause: error });
+  }
+}
+
+function clip(text: string): string {
+  return text.slice(0, schedulerLimits.policyMessageLengthMax).toWellFormed();
+}

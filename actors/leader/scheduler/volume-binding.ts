@@ -1,0 +1,168 @@
+// Places a pod where its volumes are, or can be provisioned. For WaitForFirstConsumer claims the scheduler picks
+// the node first, records it on the claims, and binds the pod once they are bound.
+// Follows Kubernetes' VolumeBinding and VolumeRestrictions plugins.
+
+import { splitKey } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { matchesNodeSelector } from '../../../cluster/objects/node-affinity.ts';
+import { controllerOf, updateOp } from '../../../cluster/objects/objects.ts';
+import { compareQuantities } from '../../../cluster/objects/quantity.ts';
+import {
+  classKey, classNameOf, ephemeralClaimName, isClaimBound, isReservedFor, noProvisioner, requestedSize,
+  selectedNodeAnnotation, storage, volumeFits, volumeKey, volumeSize,
+} from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Op } from '../../../cluster/state/types.ts';
+import { content, isNodeRelabelled } from './plugin.ts';
+import type { Filter } from './plugin.ts';
+import { claimKeysOf } from './storage-view.ts';
+import type { StorageView } from './storage-view.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+export const volumeBindingFilter: Filter = {
+  name: 'VolumeBinding',
+  helpedBy: (event) => event.type === 'storageChanged' || isNodeRelabelled(event),
+  prepare({ pod }, { storage: view }) {
+    const keys = claimKeysOf(pod);
+    if (keys.length === 0) return null;
+    const problem = keys.map((key) => claimProblem(pod, key, view)).find((each) => each !== null);
+    if (problem !== undefined) return problem;
+    const bound = claimsOf(pod, view).filter(isClaimBound)
+      .map(({ spec }) => view.volumes.get(volumeKey(spec.volumeName ?? '')));
+    const unbound = unboundClaimsOf(pod, view);
+    return (node) => {
+      const reasons: string[] = [];
+      if (bound.includes(undefined)) {
+        reasons.push('node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)');
+      }
+      if (bound.some((volume) => volume !== undefined && !isReachable(volume, node))) {
+        reasons.push("node(s) didn't match PersistentVolume's node affinity");
+      }
+      if (assignVolumes(unbound, node) === null) reasons.push("node(s) didn't find available persistent volumes to bind");
+      return reasons;
+    };
+  },
+};
+
+export const volumeRestrictionsFilter: Filter = {
+  name: 'VolumeRestrictions',
+  room: true,
+  helpedBy: ({ type }) => type === 'roomFreed' || type === 'storageChanged',
+  prepare({ pod }, { storage: { claims, users } }) {
+    const exclusive = claimKeysOf(pod).filter((key) => claims.get(key)?.spec.accessModes?.includes('ReadWriteOncePod'));
+    if (exclusive.length === 0) return null;
+    const inUse = exclusive.reduce((sum, key) => sum + (users.get(key) ?? 0), 0);
+    return (node) => {
+      let count = inUse;
+      for (const [other, change] of node.trial ?? []) {
+        count += change * claimKeysOf(other).filter((key) => exclusive.includes(key)).length;
+      }
+      return count === 0 ? content
+        : ['node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode'];
+    };
+  },
+};
+
+export interface VolumeReservation {
+  /** Empty if everything has been reserved already. */
+  readonly ops: readonly Op[];
+  readonly message: string;
+}
+
+/** What must happen before the pod can be bound to a node that passed the filters; null if nothing. */
+export function reserveVolumes(pod: Pod, view: ClusterView, nodeName: string): VolumeReservation | null {
+  const unbound = unboundClaimsOf(pod, view.storage), node = view.nodes.get(nodeName);
+  if (unbound.length === 0 || node === undefined) return null;
+  const ops: Op[] = [];
+  for (const [volume, { metadata: { name, namespace = '', uid } }] of assignVolumes(unbound, node) ?? []) {
+    if (volume.spec.claimRef !== undefined) continue;
+    const claimRef = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid };
+    ops.push(updateOp(storage.volumes, volume, { ...volume, spec: { ...volume.spec, claimRef } }));
+  }
+  for (const { claim } of unbound) {
+    if (selectedNodeOf(claim) === nodeName) continue;
+    const annotations = { ...claim.metadata.annotations, [selectedNodeAnnotation]: nodeName };
+    ops.push(updateOp(storage.claims, claim, { ...claim, metadata: { ...claim.metadata, annotations } }));
+  }
+  const names = unbound.map(({ claim }) => `"${claim.metadata.name}"`).join(', ');
+  return { ops, message: `waiting for persistentvolumeclaim ${names} to be bound on node ${nodeName}` };
+}
+
+/** Why the claim keeps the pod off every node, or null. */
+function claimProblem(pod: Pod, key: ObjectKey, view: StorageView): string | null {
+  const claim = view.claims.get(key), { namespace, name } = splitKey(key);
+  const subject = `persistentvolumeclaim "${name}"`;
+  const ephemeral = listAt(pod.spec, 'volumes').some((volume) =>
+    at(volume, 'ephemeral') !== undefined && ephemeralClaimName(pod, textAt(volume, 'name')) === name);
+  if (claim === undefined) {
+    return ephemeral ? `waiting for ephemeral volume controller to create the ${subject}` : `${subject} not found`;
+  }
+  const { volumeName = '' } = claim.spec;
+  if (claim.status?.phase === 'Lost') return `${subject} bound to non-existent persistentvolume "${volumeName}"`;
+  if (claim.metadata.deletionTimestamp !== undefined) return `${subject} is being deleted`;
+  if (ephemeral && controllerOf(claim)?.uid !== pod.metadata.uid) {
+    return `PVC ${namespace}/${name} was not created for pod ${namespace}/${pod.metadata.name} (pod is not owner)`;
+  }
+  const delayed = volumeName === '' && classOf(claim, view)?.volumeBindingMode === 'WaitForFirstConsumer';
+  return delayed || isClaimBound(claim) ? null : 'pod has unbound immediate PersistentVolumeClaims';
+}
+
+interface UnboundClaim {
+  readonly claim: PersistentVolumeClaim;
+  /** Existing volumes that could serve it, smallest first. */
+  readonly volumes: readonly PersistentVolume[];
+  /** Undefined if no volume can be provisioned for it. */
+  readonly provisionBy: StorageClass | undefined;
+}
+
+/** Smallest first, so that a small claim doesn't take the only volume that fits a large one. */
+function unboundClaimsOf(pod: Pod, view: StorageView): readonly UnboundClaim[] {
+  const claims = claimsOf(pod, view).filter((claim) => !isClaimBound(claim))
+    .sort((a, b) => compareQuantities(requestedSize(a), requestedSize(b)) ?? 0);
+  return claims.map((claim) => {
+    const volumes = [...view.unbound.values()].filter((volume) => volumeFits(volume, claim)).sort(bySize);
+    const reserved = volumes.find((volume) => isReservedFor(volume, claim));
+    if (reserved !== undefined) return { claim, volumes: [reserved], provisionBy: undefined };
+    const storageClass = classOf(claim, view);
+    const provisionBy = storageClass?.provisioner === noProvisioner ? undefined : storageClass;
+    const isProvisioning = provisionBy !== undefined && selectedNodeOf(claim) !== undefined;
+    return { claim, volumes: isProvisioning ? [] : volumes, provisionBy };
+  });
+}
+
+/** The existing volumes that the claims would take on this node; null if some claim can't be served there. */
+function assignVolumes(
+  claims: readonly UnboundClaim[], node: NodeView,
+): ReadonlyMap<PersistentVolume, PersistentVolumeClaim> | null {
+  const taken = new Map<PersistentVolume, PersistentVolumeClaim>();
+  for (const { claim, volumes, provisionBy } of claims) {
+    if ((selectedNodeOf(claim) ?? node.name) !== node.name) return null;
+    const volume = volumes.find((each) => !taken.has(each) && isReachable(each, node));
+    if (volume !== undefined) taken.set(volume, claim);
+    else if (provisionBy === undefined || !allowsNode(provisionBy, node)) return null;
+  }
+  return taken;
+}
+
+function allowsNode({ allowedTopologies = [] }: StorageClass, { node }: NodeView): boolean {
+  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
+    ({ matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' as const })) }));
+  return allowedTopologies.length === 0 || matchesNodeSelector({ nodeSelectorTerms }, node);
+}
+
+const claimsOf = (pod: Pod, view: StorageView): readonly PersistentVolumeClaim[] =>
+  claimKeysOf(pod).flatMap((key) => view.claims.get(key) ?? []);
+
+const classOf = (claim: PersistentVolumeClaim, view: StorageView): StorageClass | undefined =>
+  (classNameOf(claim) === '' ? undefined : view.classes.get(classKey(classNameOf(claim))));
+
+const selectedNodeOf = (claim: PersistentVolumeClaim): string | undefined =>
+  claim.metadata.annotations?.[selectedNodeAnnotation];
+
+const isReachable = (volume: PersistentVolume, { node }: NodeView): boolean =>
+  matchesNodeSelector(volume.spec.nodeAffinity?.required, node);
+
+const bySize = (a: PersistentVolume, b: PersistentVolume): number =>
+  compareQuantities(volumeSize(a), volumeSize(b)) || (a.metadata.name < b.metadata.name ? -1 : 1);

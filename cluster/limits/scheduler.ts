@@ -1,0 +1,14 @@
+// Limits of the scheduler's search and caches.
+
+export const schedulerLimits = {
+  /** Feasible nodes compared for one pod by default, so that a placement costs no more in a larger cluster. */
+  scoredNodesDefault: 1_000,
+  /** Feasible nodes compared however low `percentageOfNodesToScore` is, as in Kubernetes. */
+  scoredNodesMin: 100,
+  /** Cached counts of topology domains: one for each combination of topology keys and node constraints. */
+  domainCountsMax: 1_024,
+  /** Distinct reasons in a Pending message. A policy may give a different one for every node. */
+  reasonsMax: 32,
+  /** Characters kept of a policy's reason or error, which is stored in the pod's status. */
+  policyMessageLengthMax: 256,
+} as const;
