@@ -37,5 +37,6 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     traffic: (routes) => core.ports.traffic.apply(routes),
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
     trace: core.trace,
+    schedulingPolicy: config.schedulingPolicy,
   };
 }

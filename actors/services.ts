@@ -2,6 +2,7 @@
 // What always holds: every callback comes later, as an event of its own, never from inside the call that
 // asked for it; and none comes after the peer has stopped.
 
+import type { SchedulingPolicy } from '../cluster/objects/scheduling-policy.ts';
 import type { RuntimeCall, RuntimeFailure, ContainerFact, SandboxFact, Route } from '../cluster/ports.ts';
 import type { NodeName, PeerId, Term } from '../cluster/ids.ts';
 import type { HostEventOf, HostPortName, HostPorts } from '../cluster/ports/host.ts';
@@ -74,4 +75,6 @@ export interface PeerServices {
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null;
     readonly stranger?: boolean };
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
+  /** Used while this peer leads. */
+  readonly schedulingPolicy?: SchedulingPolicy | undefined;
 }

@@ -1,6 +1,7 @@
 // What the parts of a peer share: ports, clock, state, and the rule that a callback is an event of its own.
 // What always holds: `deferred` work runs after the event that caused it, in the order it was deferred.
 
+import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
 import type { Descriptions } from '../../cluster/protocol/request.ts';
 import { fromU32 } from '../../cluster/random.ts';
 import type { AuditPolicy } from '../../cluster/api/access/auditpolicy.ts';
@@ -39,6 +40,8 @@ export interface PeerConfig {
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */
   readonly logBounds?: Partial<LogBounds>
     & { readonly logEntriesBeforeSnapshot?: number; readonly changesKept?: number };
+  /** Used while this peer leads. */
+  readonly schedulingPolicy?: SchedulingPolicy | undefined;
 }
 
 /** XState's clock interface, on the peer's own timers. */

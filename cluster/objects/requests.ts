@@ -1,8 +1,9 @@
 // What a pod asks of a node, as numbers: computed once per pod, compared with every node.
 // Source: Kubernetes, "Resource Management for Pods and Containers", and the scheduler's NodeResourcesFit.
 // What always holds: init containers run one after the other before the others, so the larger of the two
-// counts.
+// counts. A sidecar keeps running, so it adds to every container that starts after it.
 
+import { at } from './fields.ts';
 import { cpuMilli, memoryBytes, quantityMilli } from './quantity.ts';
 import type { Container, Pod, ResourceList, Toleration } from './types.ts';
 import { controllerOf } from './objects.ts';
@@ -43,30 +44,46 @@ export function candidateOf(pod: Pod): Candidate {
 }
 
 export function requestOf({ spec }: Pod): PodRequest {
-  const sum = { cpu: 0, memory: 0, scoredCpu: 0, scoredMemory: 0, others: new Map<string, number>() };
-  for (const container of spec.containers) {
-    const list = requestsOf(container);
-    const cpu = cpuMilli(list), memory = memoryBytes(list);
-    sum.cpu += cpu;
-    sum.memory += memory;
-    sum.scoredCpu += cpu === 0 ? assumedCpuMilli : cpu;
-    sum.scoredMemory += memory === 0 ? assumedMemoryBytes : memory;
-    for (const [name, milli] of othersOf(list)) sum.others.set(name, (sum.others.get(name) ?? 0) + milli);
+  const init = spec.initContainers ?? [];
+  let running = nothing, peak = nothing;
+  for (const container of init) {
+    const together = combine(running, amountsOf(container, isSidecar(container)), add);
+    if (isSidecar(container)) running = together;
+    else peak = combine(peak, together, Math.max);
   }
-  for (const container of spec.initContainers ?? []) {
-    const list = requestsOf(container);
-    const cpu = cpuMilli(list), memory = memoryBytes(list);
-    sum.cpu = Math.max(sum.cpu, cpu);
-    sum.memory = Math.max(sum.memory, memory);
-    sum.scoredCpu = Math.max(sum.scoredCpu, cpu);
-    sum.scoredMemory = Math.max(sum.scoredMemory, memory);
-    for (const [name, milli] of othersOf(list)) {
-      sum.others.set(name, Math.max(sum.others.get(name) ?? 0, milli));
-    }
-  }
+  for (const container of spec.containers) running = combine(running, amountsOf(container, true), add);
+  const hostPorts = hostPortsOf([...init.filter(isSidecar), ...spec.containers]);
+  return { ...combine(running, peak, Math.max), hostPorts };
+}
+
+type Amounts = Omit<PodRequest, 'hostPorts'>;
+
+const nothing: Amounts = { cpuMilli: 0, memoryBytes: 0, scoredCpuMilli: 0, scoredMemoryBytes: 0, others: [] };
+
+const add = (a: number, b: number): number => a + b;
+
+const isSidecar = (container: Container): boolean => at(container, 'restartPolicy') === 'Always';
+
+function amountsOf(container: Container, longRunning: boolean): Amounts {
+  const list = requestsOf(container), cpu = cpuMilli(list), memory = memoryBytes(list);
   return {
-    cpuMilli: sum.cpu, memoryBytes: sum.memory, others: [...sum.others].filter(([, n]) => n > 0).sort(byName),
-    scoredCpuMilli: sum.scoredCpu, scoredMemoryBytes: sum.scoredMemory, hostPorts: hostPortsOf(spec),
+    cpuMilli: cpu,
+    memoryBytes: memory,
+    scoredCpuMilli: cpu === 0 && longRunning ? assumedCpuMilli : cpu,
+    scoredMemoryBytes: memory === 0 && longRunning ? assumedMemoryBytes : memory,
+    others: othersOf(list).filter(([, milli]) => milli > 0),
+  };
+}
+
+function combine(a: Amounts, b: Amounts, merge: (a: number, b: number) => number): Amounts {
+  const others = new Map(a.others);
+  for (const [name, milli] of b.others) others.set(name, merge(others.get(name) ?? 0, milli));
+  return {
+    cpuMilli: merge(a.cpuMilli, b.cpuMilli),
+    memoryBytes: merge(a.memoryBytes, b.memoryBytes),
+    scoredCpuMilli: merge(a.scoredCpuMilli, b.scoredCpuMilli),
+    scoredMemoryBytes: merge(a.scoredMemoryBytes, b.scoredMemoryBytes),
+    others: [...others].sort(byName),
   };
 }
 
@@ -83,7 +100,7 @@ export function othersOf(list: ResourceList | undefined): readonly (readonly [st
     .sort(byName);
 }
 
-function hostPortsOf({ containers }: Pod['spec']): readonly HostPort[] {
+function hostPortsOf(containers: readonly Container[]): readonly HostPort[] {
   return containers.flatMap(({ ports = [] }) =>
     ports.flatMap(({ hostPort = 0, protocol = 'TCP', hostIP = '' }) =>
       hostPort > 0

@@ -180,13 +180,16 @@ test('scores are integers from 0 to 100', () => {
   create(world, podNamed('p', '1'));
   const [pod] = podsOf(world);
   if (pod === undefined) throw new Error('no pod');
-  const { ordered } = viewOf(world.state);
-  const rated = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), ordered)]);
+  const view = viewOf(world.state);
+  const rated = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), view.ordered, view)]);
   assert.equal(rated, [
     ['LeastAllocated', 87, 74],
     ['BalancedAllocation', 87, 75],
     ['TaintToleration', 100, 0],
     ['Spread', 0, 0],
+    ['NodeAffinity'],
+    ['InterPodAffinity'],
+    ['PodTopologySpread'],
   ]);
 });
 

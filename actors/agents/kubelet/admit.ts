@@ -3,6 +3,7 @@
 // Source: Kubernetes, pkg/kubelet/lifecycle/predicate.go, whose reasons and messages these are.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
 import { requestOf } from '../../../cluster/objects/requests.ts';
 import type { PodRequest } from '../../../cluster/objects/requests.ts';
 import type { Verdict } from '../pod/context.ts';
@@ -53,8 +54,8 @@ export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): V
   if (storage > 0 && used.storageBytes + storage > ephemeralStorageBytes) {
     return lacking('ephemeral-storage', storage, used.storageBytes, ephemeralStorageBytes);
   }
-  const wanted = Object.entries(pod.spec.nodeSelector ?? {});
-  if (wanted.every(([name, value]) => offer.labels[name] === value)) return null;
+  const metadata = { name: pod.spec.nodeName ?? '', labels: offer.labels };
+  if (matchesNodeAffinity(pod.spec, { metadata })) return null;
   const message = "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector";
   return { reason: 'NodeAffinity', message };
 }

@@ -26,6 +26,7 @@ import {
   createPodQueue, drop, hasPod, moveOne, moveUp, nextDueMs, pendingByPlace, retry, setAside, takePod,
 } from './queue.ts';
 import type { PodQueue } from './queue.ts';
+import { updateStorageView } from './storage-view.ts';
 import { assumePod, createView, forgetPod } from './view.ts';
 import type { ClusterView } from './view.ts';
 
@@ -263,6 +264,8 @@ function createCycle(
       ...refusal.ops,
     ].filter((op) => op !== null);
     if (ops.length === 0) return;
+    // Assume the reservations, or the next pod would pick the same volume.
+    for (const op of refusal.ops) if (op.op === 'update') updateStorageView(view.storage, op.key, op.object);
     context.inFlight += 1;
     services.submit(ops, term, (outcome) => send({ type: 'noted', refusal, outcome }));
   }
@@ -307,8 +310,10 @@ function createCycle(
     const victims = room?.victims ?? [];
     if (!outcome.ok) {
       refused(context, outcome);
+      for (const op of ops) updateStorageView(view.storage, op.key, get(services.state(), op.key));
+      if (ops.length > 0) moveUp(context.queue, services.nowMs(), () => true);
       // Somebody who was to go has changed, and nobody went.
-      if (victims.length + ops.length > 0) moveOne(context.queue, key, services.nowMs());
+      if (victims.length > 0) moveOne(context.queue, key, services.nowMs());
       return;
     }
     for (const victim of victims) {

@@ -6,7 +6,7 @@ import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { filters } from './filters.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
-import type { SchedulingPolicy, Verdict } from './policy.ts';
+import type { SchedulingPolicy, Verdict } from '../../../cluster/objects/scheduling-policy.ts';
 import { scores } from './scores.ts';
 import type { ClusterView, NodeView } from './view.ts';
 

@@ -162,10 +162,10 @@ function backOff(item: QueuedPod, nowMs: number): void {
 }
 
 function leave(queue: PodQueue, item: QueuedPod): void {
+  item.entry = 0;
   if (item.place !== 'unschedulable') return;
   queue.unschedulable -= 1;
   for (const name of item.filters) queue.rejections[name] = (queue.rejections[name] ?? 0) - 1;
-  item.entry = 0;
 }
 
 function activate(queue: PodQueue, key: string, item: QueuedPod): void {

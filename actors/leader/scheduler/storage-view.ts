@@ -4,8 +4,7 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { claimKey, claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
-import type { Change } from '../../../cluster/state/types.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 
 export interface StorageView {
   readonly claims: Map<ObjectKey, PersistentVolumeClaim>;
@@ -20,16 +19,17 @@ export interface StorageView {
 export const createStorageView = (): StorageView =>
   ({ claims: new Map(), volumes: new Map(), unbound: new Map(), classes: new Map(), users: new Map() });
 
-export function updateStorageView(view: StorageView, { type, key, object }: Change): void {
+/** `object` is null if it was deleted. */
+export function updateStorageView(view: StorageView, key: ObjectKey, object: KubeObject | null): void {
   const { resource } = splitKey(key);
   function keep<T>(map: Map<ObjectKey, T>, wanted = true): void {
-    if (wanted && type !== 'DELETED') map.set(key, object as T);
+    if (wanted && object !== null) map.set(key, object as T);
     else map.delete(key);
   }
   if (resource === storage.claims) keep(view.claims);
   else if (resource === storage.classes) keep(view.classes);
   else if (resource === storage.volumes) {
-    const { phase = 'Pending' } = (object as PersistentVolume).status ?? {};
+    const { phase = 'Pending' } = (object as PersistentVolume | null)?.status ?? {};
     keep(view.volumes);
     keep(view.unbound, phase === 'Pending' || phase === 'Available');
   }

@@ -85,8 +85,7 @@ export const createView = (): ClusterView => ({
 });
 
 /** Takes in one applied change. */
-export function updateView(view: ClusterView, change: Change): void {
-  const { type, key, object } = change;
+export function updateView(view: ClusterView, { type, key, object }: Change): void {
   const { resource } = splitKey(key);
   if (resource === resources.nodes) {
     if (type === 'DELETED') dropNode(view, object.metadata.name);
@@ -98,7 +97,7 @@ export function updateView(view: ClusterView, change: Change): void {
   } else if (resource === resources.namespaces) {
     if (type === 'DELETED') view.namespaces.delete(object.metadata.name);
     else view.namespaces.set(object.metadata.name, object.metadata.labels ?? {});
-  } else updateStorageView(view.storage, change);
+  } else updateStorageView(view.storage, key, type === 'DELETED' ? null : object);
 }
 
 /** Counts a pod on a node before the state shows it there. */

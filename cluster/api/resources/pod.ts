@@ -10,6 +10,7 @@ import { containersReady, podState, readinessGates, restarts } from './podprint.
 import { admittedPodSpec, defaultPodOnly, defaultPodSpec, qosClass } from './podspec.ts';
 import { validatePodUpdate } from './podupdate.ts';
 import { validatePodSpec } from './podvalidate.ts';
+import { gatedStatus, isGated } from './schedulinggates.ts';
 import { forbidden } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
@@ -49,7 +50,9 @@ export const pod: Resource = kind({
     return { ...object, spec } as Pod;
   },
   prepareCreate: (object) =>
-    withStatus(admitted(object), { phase: 'Pending', qosClass: qosClass(loose(object).spec ?? {}) }),
+    withStatus(admitted(object), {
+      phase: 'Pending', qosClass: qosClass(loose(object).spec ?? {}), ...gatedStatus(loose(object).spec),
+    }),
   prepareUpdate: (object, old) => statusStrategy.prepareUpdate(admitted(ranked(object, old)), old),
   prepareStatus: (object, old) => {
     const status = statusOf(object) as Pod['status'];
@@ -99,6 +102,9 @@ function validate(
   } else if (old !== null) validatePodUpdate(errors, spec, loose(old).spec ?? {});
   else {
     validatePodSpec(errors, spec, 'spec');
+    if (spec.nodeName && isGated(spec)) {
+      forbidden(errors, 'spec.nodeName', 'cannot be set until all schedulingGates have been cleared');
+    }
     if ((spec.ephemeralContainers ?? []).length > 0) {
       forbidden(errors, 'spec.ephemeralContainers', 'cannot be set on create');
     }

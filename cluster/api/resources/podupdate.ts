@@ -5,6 +5,7 @@
 import { canonicalText } from '../../canonical.ts';
 import type { PodSpec, Toleration } from '../../objects/types.ts';
 import { validatePodSpec } from './podvalidate.ts';
+import { validateGatedUpdate } from './schedulinggates.ts';
 import { forbidden, int32Max, invalid, rangeMessage, required, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
@@ -31,7 +32,7 @@ export function validatePodUpdate(errors: Errors, spec: LooseSpec, old: LooseSpe
   }
   validateDeadline(errors, spec.activeDeadlineSeconds, old.activeDeadlineSeconds);
   validateAddedTolerations(errors, spec, old);
-  const changed = changedFields(spec, old);
+  const changed = changedFields(validateGatedUpdate(errors, spec, old), old);
   if (changed.length > 0) {
     const what = changed.map((field) => `\`spec.${field}\``).join(', ');
     forbidden(errors, 'spec', `pod updates may not change fields other than ${changeable}\nchanged: ${what}`);

@@ -7,6 +7,7 @@ import { validatePodDns } from './dnsvalidate.ts';
 import {
   labelKeyErrors, labelValueErrors, nameErrors, validateAnnotations, validateLabels,
 } from './names.ts';
+import { validatePlacement } from './placementvalidate.ts';
 import { validatePodSecurity } from './securityvalidate.ts';
 import { refuse, refusedInPodSpec } from './unsupported.ts';
 import {
@@ -23,6 +24,7 @@ export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: stri
   validatePodDns(errors, spec, path);
   nonNegative(errors, `${path}.terminationGracePeriodSeconds`, spec.terminationGracePeriodSeconds);
   validateLabels(errors, `${path}.nodeSelector`, spec.nodeSelector);
+  validatePlacement(errors, spec, path);
   validateSpecNames(errors, spec, path);
   const deadline = spec.activeDeadlineSeconds;
   if (deadline !== undefined && (deadline < 1 || deadline > int32Max)) {

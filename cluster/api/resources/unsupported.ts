@@ -46,7 +46,6 @@ export const refusedInContainer: readonly Refused[] = [
 ];
 
 export const refusedInPodSpec: readonly Refused[] = [
-  no('affinity'),
   no('hostIPC'),
   no('hostPID'),
   no('hostUsers', true),
@@ -57,7 +56,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   no('resourceClaims'),
   no('resources'),
   no('runtimeClassName'),
-  no('schedulingGates'),
   no('schedulingGroup'),
   no('securityContext.appArmorProfile'),
   no('securityContext.seLinuxChangePolicy'),
@@ -66,7 +64,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   no('securityContext.supplementalGroupsPolicy', 'Merge'),
   no('securityContext.sysctls'),
   no('securityContext.windowsOptions'),
-  no('topologySpreadConstraints'),
   no('volumes'),
 ];
 

@@ -5,10 +5,10 @@ import { matchesSelector } from '../../objects/selector.ts';
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, LabelSelector, PodTemplateSpec } from '../../objects/types.ts';
 import { selectorText } from './columns.ts';
-import { labelKeyErrors, labelValueErrors, validateLabels } from './names.ts';
+import { validateLabelSelector } from './selectorvalidate.ts';
 import { validatePodTemplate } from './podvalidate.ts';
 import { defaultPodSpec } from './podspec.ts';
-import { forbidden, immutable, invalid, invalidEach, nonNegative, required } from './validate.ts';
+import { immutable, invalid, nonNegative, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
 export interface WorkloadSpec {
@@ -51,29 +51,7 @@ function validateWorkloadSelector(errors: Errors, { selector, template }: Worklo
   return undefined;
 }
 
-export function validateLabelSelector(errors: Errors, selector: Loose<LabelSelector>, path: string): void {
-  validateLabels(errors, `${path}.matchLabels`, selector.matchLabels);
-  for (const [i, expression] of (selector.matchExpressions ?? []).entries()) {
-    const at = `${path}.matchExpressions[${i}]`;
-    const { key = '', operator, values = [] } = expression;
-    switch (operator) {
-      case 'In': case 'NotIn':
-        if (values.length > 0) break;
-        required(errors, `${at}.values`, "must be specified when `operator` is 'In' or 'NotIn'");
-        break;
-      case 'Exists': case 'DoesNotExist':
-        if (values.length === 0) break;
-        forbidden(errors, `${at}.values`,
-          "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
-        break;
-      default: invalid(errors, `${at}.operator`, operator ?? '', 'not a valid selector operator');
-    }
-    invalidEach(errors, `${at}.key`, key, labelKeyErrors(key));
-    for (const [j, value] of values.entries()) {
-      invalidEach(errors, `${at}.values[${j}]`, value, labelValueErrors(value));
-    }
-  }
-}
+export { validateLabelSelector };
 
 /** Numbers of a status that can't be below zero. */
 export function validateCounts(errors: Errors, object: KubeObject, names: readonly string[]): void {

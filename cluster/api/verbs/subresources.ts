@@ -220,6 +220,9 @@ function bindingProblem(pod: Pod, { uid = '', resourceVersion = '' }: Partial<Ob
   if (metadata.deletionTimestamp !== undefined) {
     return conflict(podSubject, name, `pod ${name} is being deleted, cannot be assigned to a host`);
   }
+  if ((spec.schedulingGates ?? []).length > 0) {
+    return conflict(podSubject, name, `pod ${name} has non-empty .spec.schedulingGates`);
+  }
   return (spec.nodeName ?? '') === '' ? null
     : conflict(podSubject, name, `pod ${name} is already assigned to node ${JSON.stringify(spec.nodeName)}`);
 }

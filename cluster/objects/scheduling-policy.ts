@@ -1,8 +1,8 @@
 // The public interface of scheduling policies. A policy's functions must be pure and synchronous: they run inside
 // the leader's event loop, and the simulator relies on equal answers to equal questions.
 
-import type { Candidate } from '../../../cluster/objects/requests.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
+import type { Candidate } from './requests.ts';
+import type { Node } from './types.ts';
 
 export interface SchedulingPolicy {
   /** Weights of scores by name; 0 turns one off. The policy's own score is called `Policy`. */
