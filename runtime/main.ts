@@ -32,6 +32,7 @@ import { createClock } from './ports/clock.ts';
 import { openContainers } from './ports/containers.ts';
 import { passBridgeThroughNetfilter } from './ports/docker/bridge.ts';
 import { openDisk } from './ports/disk.ts';
+import { createDns, loopbackDnsAddress } from './ports/dns.ts';
 import { createNetwork } from './ports/libp2p.ts';
 import { machineIds } from './ports/machine.ts';
 import { createRandomPort } from './ports/random.ts';
@@ -70,7 +71,10 @@ export async function startPeer(dir: string, given: Settings,
   const traffic = createTraffic({ owner: network.peerId, hostIP: settings.hostIP, log });
   const clients = createClients(events.deliver);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
+  const dns = createDns({ deliver: events.deliver, log });
+  if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
   const ports: Ports = {
+    dns,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
   };

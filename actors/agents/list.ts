@@ -1,8 +1,10 @@
 // The agents that run next to the kubelet, in the order in which they hear events.
 
 import type { AgentFactory } from './agent.ts';
+import { createDnsAgent } from './dns/agent.ts';
 import { createServiceActor } from './service/machine.ts';
 
 export const agentFactories: readonly AgentFactory[] = [
+  createDnsAgent,
   createServiceActor,
 ];

@@ -12,4 +12,26 @@ export const dnsLimits = {
   ttlSeconds: 5,
   /** ExternalName Services followed for one query, so that a loop of them ends. */
   aliasesMax: 8,
+  /** Records in one answer. A message of 64 KiB can't hold more. */
+  recordsMax: 4_096,
+  /** Bytes of a UDP response to a client that supports EDNS. This size avoids fragmentation. */
+  udpBytesMax: 1_232,
+  /** Queries waiting for the peer, and queries waiting for upstream servers. Further ones get SERVFAIL. */
+  pendingMax: 1_024,
+  /** Sockets open to upstream servers. Keeps a busy pod from using up the peer's file descriptors. */
+  upstreamSocketsMax: 256,
+  /** How long an upstream server has to answer. Three can be tried within a client's 5 s. */
+  upstreamTimeoutMs: 1_500,
+  /** Seconds that a forwarded answer is cached, as in CoreDNS' usual configuration. */
+  cacheSecondsMax: 30,
+  /** Forwarded answers in the cache, and bytes of one with its query: 16 MiB at most. */
+  cacheEntriesMax: 4_096,
+  cacheEntryBytesMax: 4_096,
+  /** TCP connections of clients, and how long one may be idle. */
+  connectionsMax: 256,
+  connectionIdleMs: 10_000,
+  /** How long the host's resolv.conf and hosts file are used before they are read again. */
+  hostFilesMs: 2_000,
+  /** Delay between attempts to bind an address that is in use. */
+  bindRetryMs: 1_000,
 } as const;

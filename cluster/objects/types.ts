@@ -233,6 +233,7 @@ export interface Service extends KubeObject {
 }
 
 export interface Endpoint {
+  readonly hostname?: string;
   readonly addresses: readonly string[];
   readonly conditions?: { readonly ready?: boolean; readonly serving?: boolean;
     readonly terminating?: boolean };

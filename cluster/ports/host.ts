@@ -1,6 +1,7 @@
 // Optional ports to the node's operating system, used by agents. A peer runs without any of them.
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
+import type { DnsEvent, DnsPort } from './dns.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 
@@ -12,6 +13,7 @@ export interface HostContract<Port, Event> {
 
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
+  readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
 }

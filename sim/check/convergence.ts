@@ -318,7 +318,7 @@ function routes({ machines }: ConvergenceView, state: State): string | null {
   }
   const known = new Set(list<Service>(state, resources.services).map(({ spec }) => spec.clusterIP));
   for (const machine of machines) {
-    const stale = machine.routes.find(({ clusterIP }) => !known.has(clusterIP));
+    const stale = machine.routes.find(({ clusterIP }) => !known.has(clusterIP || 'None'));
     if (stale !== undefined) return `${machine.name} still routes ${stale.name}`;
   }
   return null;

@@ -5,4 +5,5 @@ export const userNames: readonly string[] = [
   'registrar-3', 'tenant-1', 'reader-1', 'crowd', 'blunderer', 'notable', 'family', 'evictor', 'rival',
   'balancer', 'lodger', 'operator', 'releaser', 'bookkeeper', 'guest', 'hasty', 'historian', 'replacer',
   'ticker', 'importer', 'watcher-1', 'watcher-2', 'watcher-3', 'watcher-4',
+  'resolver',
 ];

@@ -34,6 +34,7 @@ import { startReader } from './reader.ts';
 import { startRegistrar } from './registrar.ts';
 import { startReleaser } from './releaser.ts';
 import { startReplacer } from './replacer.ts';
+import { startResolver } from './resolver.ts';
 import { startRival } from './rival.ts';
 import { startTenant } from './tenant.ts';
 import { startTicker } from './ticker.ts';
@@ -130,6 +131,7 @@ export function startUsers(world: World): readonly string[] {
   user('replacer', (client) => startReplacer(client, { name: 'replaced', cpuMilli: 50, ...during }));
   user('ticker', (client) => startTicker(client, { name: 'ticking', cpuMilli: 50, ...during }));
   user('evictor', (client) => startEvictor(client, { application: 'app-2', ...during }));
+  user('resolver', (client) => startResolver(client, world, applications));
   user('rival', (client) => startRival(client, { application: 'app-1', ...during }));
   user('balancer', (client) => startBalancer(client, {
     names: applications, history: checker.history, report: world.report, ...during,

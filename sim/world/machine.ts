@@ -30,6 +30,8 @@ import { createSimContainers, createSimHost } from '../ports/containers.ts';
 import type { SimHost, SimHostOptions } from '../ports/containers.ts';
 import { createDisk } from '../ports/disk.ts';
 import type { SimDisk } from '../ports/disk.ts';
+import { createSimDns } from '../ports/dns.ts';
+import type { SimDns } from '../ports/dns.ts';
 import type { SimNetwork } from '../ports/network.ts';
 import type { SimTrace } from '../ports/trace.ts';
 import { createSimOutbound } from '../ports/outbound.ts';
@@ -91,6 +93,7 @@ export interface Life {
   readonly peer: Peer;
   readonly clock: SimClock;
   readonly clients: SimClients;
+  readonly dns: SimDns;
   readonly detach: () => void;
   paused: boolean;
   readonly held: PeerEvent[];
@@ -202,7 +205,9 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const clients = createClients(scheduler, hash32(plan.seed, number, run), `${name}/${run}`, deliver);
   const containers = createSimContainers({ host: machine.host, deliver });
   const random = createRandom(hash32(plan.seed, number, run, 0x7261));
+  const dns = createSimDns(machine.hostIP, deliver);
   const ports: Ports = {
+    dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),
     disk: recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
@@ -211,7 +216,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     once: world.once,
   };
   const life = {
-    run, clock, clients, detach: () => containers.detach(), paused: false, held: [], member: false,
+    run, clock, clients, dns, detach: () => containers.detach(), paused: false, held: [], member: false,
     stopped: null,
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };

@@ -15,7 +15,7 @@ import {
 import type { Errors, Loose } from './validate.ts';
 
 type LooseSlice = Loose<EndpointSlice>;
-type LooseEndpoint = NonNullable<LooseSlice['endpoints']>[number] & { readonly hostname?: string };
+type LooseEndpoint = NonNullable<LooseSlice['endpoints']>[number];
 type LoosePort = NonNullable<LooseSlice['ports']>[number] & { readonly appProtocol?: string };
 
 const loose = (one: KubeObject): LooseSlice => one as LooseSlice;
