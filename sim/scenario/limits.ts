@@ -1,0 +1,20 @@
+// Bounds of scenarios and rehearsals.
+
+export const scenarioLimits = {
+  /** Nodes of one group. Experiments without Raft and gossip reach this size. */
+  groupNodesMax: 100_000,
+  /** Bytes of one input file: several times the largest published bundles of CRDs. */
+  fileBytesMax: 64 * 1024 * 1024,
+  /** Mistakes reported at once. Later ones often follow from the first. */
+  mistakesShownMax: 10,
+  /** Faults after repeating ones are expanded; each is kept for the report. */
+  faultsMax: 10_000,
+  /** Simulated time of a scenario. Longer studies belong in `shoal lab`. */
+  durationMsMax: 86_400_000,
+  /** Simulated time in which the applications must start. */
+  setupMsMax: 3_600_000,
+  /** Simulated time without progress, beyond the known delays, after which the cluster counts as stuck. */
+  stuckAfterMs: 30_000,
+  /** Log lines of users' controllers kept for the report; the newest stay. */
+  logLinesMax: 200,
+} as const;

@@ -1,0 +1,59 @@
+// The scalar values of scenario and experiment files.
+
+import { z } from 'zod';
+import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
+import { quantityValue } from '../../cluster/objects/quantity.ts';
+import { defaultTimings, timingSecondsMax } from '../../cluster/state/timings.ts';
+import type { Timings } from '../../cluster/state/timings.ts';
+
+const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const notDuration = 'expected a duration with a unit, such as 500ms, 30s or 1m30s';
+
+/** Parses to milliseconds. */
+export const duration = z
+  .union([z.string().regex(/^(\d{1,9}(\.\d+)?(ms|s|m|h|d))+$/, notDuration), z.literal(0, notDuration)], notDuration)
+  .transform((text) => {
+    const parts = [...String(text).matchAll(/([\d.]+)([a-z]+)/g)];
+    return Math.round(parts.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (unitMs[unit] ?? 0), 0));
+  });
+
+export const positiveDuration = duration.refine((ms) => ms > 0, 'must be longer than 0s');
+
+const notQuantity = 'expected a quantity, such as 4, 500m or 8Gi';
+
+export const quantity = z.union([z.string(), z.number()], notQuantity).transform(String)
+  .refine((text) => !text.startsWith('-') && quantityValue(text) !== null, notQuantity);
+
+/** A string for which `errorOf` returns null. */
+export function checkedString(errorOf: (text: string) => string | null): z.ZodString {
+  return z.string().superRefine((text, context) => {
+    const message = errorOf(text);
+    if (message !== null) context.addIssue({ code: 'custom', message });
+  });
+}
+
+export const objectName = checkedString((text) => nameError(text, 'subdomain'));
+export const labelKey = checkedString(labelKeyError);
+export const labelValue = checkedString(labelValueError);
+export const count = z.int().min(0);
+
+const wholeSeconds = duration
+  .refine((ms) => ms % 1000 === 0 && ms <= timingSecondsMax * 1000, 'must be whole seconds, and at most 1d')
+  .transform((ms) => ms / 1000);
+
+/** The defaults of --node-monitor-grace-period and --default-unreachable-toleration-seconds. */
+export const kubernetesTimings: Timings = { nodeGraceSeconds: 50, tolerationSeconds: 300 };
+
+export const timings = z.union([
+  z.enum(['shoal', 'kubernetes']),
+  z.strictObject({
+    nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
+    toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
+  }),
+], 'expected shoal, kubernetes, or a mapping with nodeGrace and toleration').transform((given): Timings => {
+  if (typeof given === 'string') return given === 'shoal' ? defaultTimings : kubernetesTimings;
+  return {
+    nodeGraceSeconds: given.nodeGrace ?? defaultTimings.nodeGraceSeconds,
+    tolerationSeconds: given.toleration ?? defaultTimings.tolerationSeconds,
+  };
+});
