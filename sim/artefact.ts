@@ -52,7 +52,7 @@ const root = findRoot();
 export function readArtefact(path: string): Artefact {
   const { recorded } = readRecipe(path);
   if (recorded === null) {
-    throw new BadInput(`${path} is a plan, not an artefact: nothing is recorded of a run of it`);
+    throw new BadInput(`${path} is a plan, not a saved run; create one with \`sim run --plan FILE --save FILE\``);
   }
   return recorded;
 }
@@ -61,18 +61,18 @@ export function readArtefact(path: string): Artefact {
 export function readRecipe(path: string): Recipe {
   const value = readJson(path);
   const refuse = (why: string): never => { throw new BadInput(`${path} ${why}`); };
-  if (!isRecord(value)) return refuse('is neither an artefact nor a plan: not a JSON object');
+  if (!isRecord(value)) return refuse('is neither a saved run nor a plan: not a JSON object');
   if (value['version'] !== 1) return refuse(`has version ${JSON.stringify(value['version'])}, not 1`);
   const { plan } = value;
   if (plan === undefined) {
     const wrong = wrongWithPlan(value);
-    if (wrong !== null) return refuse(`is neither an artefact nor a plan: ${wrong}`);
+    if (wrong !== null) return refuse(`is neither a saved run nor a plan: ${wrong}`);
     return { plan: value as unknown as FaultPlan, canary: null, mutant: null, recorded: null, twin: false };
   }
   const wrong = (isRecord(plan) ? wrongWithPlan(plan) : 'it is not an object');
-  if (wrong !== null) return refuse(`holds a plan that is none: ${wrong}`);
+  if (wrong !== null) return refuse(`contains an invalid plan: ${wrong}`);
   const wrongRest = wrongWithRecord(value);
-  if (wrongRest !== null) return refuse(`is no artefact: ${wrongRest}`);
+  if (wrongRest !== null) return refuse(`is not a valid saved run: ${wrongRest}`);
   const recorded = value as unknown as Artefact;
   const twin = recorded.violation?.oracle === 'same-end-state';
   return { plan: recorded.plan, canary: recorded.canary, mutant: recorded.mutant, recorded, twin };
@@ -112,8 +112,8 @@ export function provenance(): Provenance {
 export function differences(was: Provenance, is: Provenance): string[] {
   const lines: string[] = [];
   if (was.commit !== is.commit) lines.push(`commit ${was.commit}, now ${is.commit}`);
-  else if (is.commit.endsWith('+')) lines.push(`commit ${is.commit}: changed sources, then or now`);
-  if (was.lock !== is.lock) lines.push('another package-lock.json');
+  else if (is.commit.endsWith('+')) lines.push(`commit ${is.commit}: uncommitted changes, then or now`);
+  if (was.lock !== is.lock) lines.push('a different package-lock.json');
   if (was.node !== is.node) lines.push(`Node ${was.node}, now ${is.node}`);
   return lines;
 }
@@ -155,7 +155,7 @@ export function readJson(path: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
-    throw new BadInput(`${path} is no JSON: ${messageOf(error)}`);
+    throw new BadInput(`${path} is not valid JSON: ${messageOf(error)}`);
   }
 }
 

@@ -16,20 +16,20 @@ import { swarmCommand } from './cli/swarm.ts';
 import { serve } from './search/worker.ts';
 
 const program = new Command('sim')
-  .description('Runs whole Shoal clusters in a simulated world: the peers\' own code, with faults drawn from '
-    + 'a seed, and oracles that look after every event. One seed is one run, always and everywhere.')
+  .description('Simulate whole Shoal clusters, running the real peer code under injected faults. '
+    + 'The same seed gives the same run on any computer.')
   .usage('[command] [options]')
   .addHelpText('after', `
-Without a command, \`run\`: its flags are listed by \`sim run --help\`.
+The default command is \`run\`; \`sim run --help\` lists its flags.
 
-Exit codes: 0 passed, 1 an oracle found something, 2 called wrongly.
+Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or input.
 
 Examples
-  sim run --seed 7 --peers 5 --minutes 10             the drawn faults, then a verdict
+  sim run --seed 7 --peers 5 --minutes 10             test Shoal itself under random faults
   sim swarm --seeds 1..1000 --workers 2 --save-failures failures
-  sim replay failures/seed-7.json --trace             the same run again, a line per event
-  sim shrink failures/seed-7.json                     fewer faults, users and peers that still fail
-  sim report failures/seed-7.json --out seed-7.html   a page: who said what to whom, and what led to it
+  sim replay failures/seed-7.json --trace             repeat a saved run and print every event
+  sim shrink failures/seed-7.json                     find the smallest plan that still fails
+  sim report failures/seed-7.json --out seed-7.html   show the messages that led to the failure
 `)
   .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'sim: ')) })
   .showHelpAfterError('(--help lists commands and flags)')
@@ -44,7 +44,7 @@ const commands = [
 ];
 add(runCommand(), { isDefault: true });
 for (const make of commands) add(make());
-add(new Command('worker').description('serve another process').action(serve), { hidden: true });
+add(new Command('worker').description('run jobs for a parent process').action(serve), { hidden: true });
 
 try {
   const [word] = process.argv.slice(2);

@@ -21,7 +21,7 @@ export function planText(plan: FaultPlan): string {
     `  classes: ${classes.join(', ') || 'none'}${off.length === 0 ? '' : `; off: ${off.join(', ')}`}`,
     `  links: ${links.delay} ${links.delayMsMin} to ${links.delayMsMax} ms; `
       + `disks sync in ${disks.syncMsMin} to ${disks.syncMsMax} ms`,
-    `  log: ${wordsOf(plan.logBounds) || 'the bounds of a real one'}`,
+    `  log: ${wordsOf(plan.logBounds) || 'default limits'}`,
     ...plan.users === undefined ? [] : [`  users: ${plan.users.join(', ') || 'none'}`],
     ...plan.clocks.flatMap(({ driftPpm, wallSkewMs }, i) => (driftPpm === 0 && wallSkewMs === 0 ? []
       : [`  peer-${i + 1}: clock ${driftPpm} ppm fast, wall clock ${wallSkewMs} ms ahead`])),
@@ -160,7 +160,7 @@ export function verdictText(result: RunResult, elapsedMs: number, again: string)
   const sums =
     `${seconds(simulatedMs)} simulated in ${seconds(elapsedMs)} (${speed}× real time), ${events} events, `
     + `${messages} messages, ${entries} entries`
-    + (undecided === 0 ? '' : `, ${undecided} histories too long to judge by their order`);
+    + (undecided === 0 ? '' : `, ${undecided} histories too long to check for linearizability`);
   if (violation === null) {
     return `PASS  ${sums}; as desired ${seconds(settledAfterMs ?? 0)} after the last fault\ntrace ${hash}`;
   }

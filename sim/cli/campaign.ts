@@ -30,13 +30,13 @@ const retriesPerIndex = 3;
 export function campaignCommand(): Command {
   return drawFlags(new Command('campaign')
     .description('print an Indexed Job that runs a swarm on any Kubernetes')
-    .option('--manifest', 'print it as YAML (there is nothing else that it can do: it applies nothing)')
-    .addOption(new Option('--seeds <a..b>', 'which, both ends included')
+    .option('--manifest', 'print the Job as YAML (the default; nothing is applied)')
+    .addOption(new Option('--seeds <a..b>', 'range of seeds, inclusive')
       .argParser(range).default(seedsDefault, seedsDefault.join('..')))
-    .option('--completions <n>', 'in how many parts, each a pod', integer(1, partsMax), 100)
-    .option('--parallelism <n>', 'how many pods at a time', integer(1, partsMax), 10)
-    .option('--image <image>', 'has `shoal` on its path', `shoal:${packageVersion().slice(1)}`)
-    .option('--name <name>', 'of the Job', 'shoal-sim')
+    .option('--completions <n>', 'number of parts; each runs in one pod', integer(1, partsMax), 100)
+    .option('--parallelism <n>', 'number of pods that run at once', integer(1, partsMax), 10)
+    .option('--image <image>', 'container image with `shoal` on its PATH', `shoal:${packageVersion().slice(1)}`)
+    .option('--name <name>', 'name of the Job', 'shoal-sim')
     .option(...workersOption))
     .action((flags: CampaignFlags) => { process.stdout.write(manifestText(flags)); });
 }
@@ -50,7 +50,7 @@ export function manifestText(flags: CampaignFlags): string {
     '#     RUN npm install --global /tmp/shoal-*.tgz',
     `# Which parts failed: kubectl get job ${flags.name} -o jsonpath='{.status.failedIndexes}'`,
     `# What failed in them: kubectl logs -l batch.kubernetes.io/job-name=${flags.name} --prefix --tail -1`,
-    '# All in all, and whether every rare state was reached: the same | shoal sim sum -',
+    '# For totals and coverage of rare states, pipe those logs into: shoal sim sum -',
     stringify(manifest(flags), { lineWidth: 0 }),
   ].join('\n');
 }

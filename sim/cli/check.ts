@@ -26,9 +26,9 @@ const shareSalt = 0x63686b;
 
 export function checkCommand(): Command {
   return drawFlags(new Command('check')
-    .description('run a share of seeds twice, in fresh processes, and compare every event')
-    .requiredOption('--seeds <a..b>', 'which, both ends included', range)
-    .option('--share <p>', 'how many of them, as 10% or 0.1; at least one', share, shareDefault)
+    .description('check determinism: run a sample of seeds twice and compare every event')
+    .requiredOption('--seeds <a..b>', 'range of seeds, inclusive', range)
+    .option('--share <p>', 'fraction to sample, such as 10% or 0.1 (at least one seed)', share, shareDefault)
     .option(...workersOption))
     .action(check);
 }
@@ -109,7 +109,7 @@ export function differenceText(what: string, verdict: Verdict & { same: false })
   const { event, first, second, before } = verdict;
   if (event === null) return `${what}: the same events, but not the same states at the end`;
   if (first === null && second === null) {
-    return `${what}: differs from event ${event} on, and elsewhere each time it is run: chance from outside`;
+    return `${what}: differs from event ${event} on, at a different event in each run; look for unseeded randomness`;
   }
   return [
     `${what}: event ${event} is the first that differs`,

@@ -34,28 +34,28 @@ const batchesMax = 1_000, seedsMax = 10_000;
 
 export function mutantsCommand(): Command {
   return new Command('mutants')
-    .description('put known bugs into the code, one at a time: does the oracle named for each find it?')
-    .argument('[names...]', 'mutants; all without it')
-    .addOption(new Option('--area <area>', 'those of one area').choices(areas))
+    .description('patch in known bugs one at a time, and verify that the checks catch them')
+    .argument('[names...]', 'mutants to test (default: all)')
+    .addOption(new Option('--area <area>', 'test only the mutants of this area').choices(areas))
     .option('--batches <n>', 'independent batches of seeds', integer(1, batchesMax), 20)
-    .option('--seeds <n>', 'seeds of a batch, at most', integer(1, seedsMax), 200)
-    .option('--workers <n>', 'processes at a time', integer(1, workersMax), 2)
-    .option('--minutes <n>', 'simulated minutes, in place of each mutant\'s own', minutes)
-    .option('--peers <n>', 'how many peers, in place of each mutant\'s own', integer(1, peersMax))
-    .option('--json <file>', 'results, kept and updated (with --write: the page\'s name with .json)')
-    .option('--write <file>', 'draw the kill matrix: docs/mutants.md')
-    .option('--outdated', 'of them, those that the results have not, or of other code than this')
-    .option('--no-hunt', 'draw what is known, without running anything')
-    .option('--list', 'list the mutants and end')
+    .option('--seeds <n>', 'maximum seeds per batch', integer(1, seedsMax), 200)
+    .option('--workers <n>', 'number of worker processes', integer(1, workersMax), 2)
+    .option('--minutes <n>', 'simulated minutes (default: set by each mutant)', minutes)
+    .option('--peers <n>', 'number of peers (default: set by each mutant)', integer(1, peersMax))
+    .option('--json <file>', 'read and update results in this file (default with --write: its name with .json)')
+    .option('--write <file>', 'write the results as a Markdown table')
+    .option('--outdated', 'test only mutants that have no saved result for the current code')
+    .option('--no-hunt', 'write the table from saved results without running anything')
+    .option('--list', 'list the mutants and exit')
     .addHelpText('after', `
-A mutant is killed if the oracle that is named for it speaks in at least 95 % of the batches, in each within
---seeds seeds. Exit code 1: one lives.
+A mutant is killed if its designated check fails in at least 95 % of the batches, each time within
+--seeds seeds. The exit code is 1 if any mutant survives.
 
 Examples
   sim mutants --list
   sim mutants no-pre-vote --batches 4
-  sim mutants --area raft --write docs/mutants.md
-  sim mutants --outdated --write docs/mutants.md`)
+  sim mutants --area raft --write mutants.md
+  sim mutants --outdated --write mutants.md`)
     .action(run);
 }
 

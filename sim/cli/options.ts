@@ -24,15 +24,15 @@ export const peersMax = 200, minutesMax = 1_000, workersMax = 64;
 /** `--peers`, `--minutes`, `--classes`, `--users`, `--canary`, `--mutant`. */
 export function drawFlags(command: Command): Command {
   return command
-    .option('--peers <n>', 'how many peers', integer(1, peersMax), 5)
+    .option('--peers <n>', 'number of peers', integer(1, peersMax), 5)
     .option('--minutes <n>', 'simulated minutes', minutes, 10)
-    .option('--classes <list>', `draw faults of these classes only: ${faultClasses.join(', ')}`, classes)
-    .option('--users <list>', `who uses the cluster, by name, or all: ${userNames.join(', ')}`, users)
-    .option('--canary <name>', `break something on purpose: ${Object.keys(canaries).join(', ')}`, canary)
-    .option('--mutant <name>', 'put a known bug into the code: `sim mutants` lists them');
+    .option('--classes <list>', `inject only these classes of fault: ${faultClasses.join(', ')}`, classes)
+    .option('--users <list>', `simulated users to run, or "all": ${userNames.join(', ')}`, users)
+    .option('--canary <name>', `inject a defect that the checks must catch: ${Object.keys(canaries).join(', ')}`, canary)
+    .option('--mutant <name>', 'patch a known bug into the code (see `sim mutants --list`)');
 }
 
-export const workersOption = ['--workers <n>', 'processes at a time', integer(1, workersMax), 1] as const;
+export const workersOption = ['--workers <n>', 'number of worker processes', integer(1, workersMax), 1] as const;
 
 export function draw(number: number, flags: DrawFlags): FaultPlan {
   const { peers, minutes: length, classes: allowed, users: who } = flags;
@@ -81,13 +81,13 @@ export const users = (text: string): 'all' | readonly string[] =>
 function among(text: string, known: readonly string[]): string[] {
   const wanted = text.split(',').filter((word) => word !== '');
   const unknown = wanted.find((word) => !known.includes(word));
-  if (unknown !== undefined) throw new InvalidArgumentError(`"${unknown}" is none of ${known.join(', ')}.`);
+  if (unknown !== undefined) throw new InvalidArgumentError(`"${unknown}" is not one of ${known.join(', ')}.`);
   return wanted;
 }
 
 export function canary(text: string): Canary {
   if (!isCanary(text)) {
-    throw new InvalidArgumentError(`"${text}" is none of ${Object.keys(canaries).join(', ')}.`);
+    throw new InvalidArgumentError(`"${text}" is not one of ${Object.keys(canaries).join(', ')}.`);
   }
   return text;
 }
@@ -96,7 +96,7 @@ export function range(text: string): readonly [number, number] {
   const [, a, b] = /^(\d+)\.\.(\d+)$/.exec(text) ?? [];
   const from = Number(a), to = Number(b);
   if (!(from <= to) || !Number.isSafeInteger(to)) {
-    throw new InvalidArgumentError('It must be two numbers with two dots between, as 1..1000.');
+    throw new InvalidArgumentError('It must be a range, such as 1..1000.');
   }
   return [from, to];
 }
@@ -105,6 +105,6 @@ export function range(text: string): readonly [number, number] {
 export function share(text: string): number {
   const [, digits, percent] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
   const n = Number(digits) / (percent === '%' ? 100 : 1);
-  if (!(n > 0 && n <= 1)) throw new InvalidArgumentError('It must be a share, as 10% or 0.1.');
+  if (!(n > 0 && n <= 1)) throw new InvalidArgumentError('It must be a fraction, such as 10% or 0.1.');
   return n;
 }

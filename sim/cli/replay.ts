@@ -1,5 +1,5 @@
 // `sim replay FILE`: runs an artefact or a plan again, and says whether it is the run that was recorded.
-// What always holds: exit code 1 if an oracle speaks, or if the same code gives another trace than recorded.
+// What always holds: exit code 1 if an oracle speaks, or if the same code gives the trace differs from the recording.
 
 import { Command } from 'commander';
 import { differences, planDigest, provenance, readRecipe } from '../artefact.ts';
@@ -10,7 +10,7 @@ import { perform } from './run.ts';
 
 export function replayCommand(): Command {
   return new Command('replay')
-    .description('run an artefact or a plan again, and compare the traces')
+    .description('repeat a saved run or plan, and compare it with the recorded trace')
     .argument('<file>', 'written by `run --save`, `swarm --save-failures` or `shrink`')
     .option('--trace', 'print a line per event')
     .action(replay);
@@ -31,7 +31,7 @@ export function compare(
 ): { readonly text: string; readonly wrong: boolean } {
   if (was === null) return { text: 'a bare plan: there is no trace to compare with', wrong: false };
   if (was.hash === '') {
-    return { text: 'the recorded run had no end: there is no trace to compare with', wrong: false };
+    return { text: 'the recorded run did not finish: there is no trace to compare with', wrong: false };
   }
   if (was.hash === is.hash) return { text: 'the same trace as recorded, bit for bit', wrong: false };
   const isEdited = was.planned !== undefined && was.planned !== planDigest(was.plan);
@@ -39,7 +39,7 @@ export function compare(
   const wanted = was.violation?.oracle ?? 'a pass', found = is.violation?.oracle ?? 'a pass';
   return {
     text: [
-      `another trace than recorded: ${was.hash} then, ${is.hash} now`,
+      `the trace differs from the recording: ${was.hash} then, ${is.hash} now`,
       `  verdict: ${wanted} then, ${found === wanted ? 'the same' : found} now`,
       ...changed.length === 0
         ? ['  commit, packages and Node are the same: the run is not deterministic; see `sim check`']

@@ -21,12 +21,12 @@ const eventsDefault = 30_000, eventsMin = 100;
 
 export function reportCommand(): Command {
   return new Command('report')
-    .description('run an artefact or a plan again, and write a page about it')
+    .description('repeat a saved run or plan, and write an HTML page for debugging it')
     .argument('<file>', 'written by `run --save`, `swarm --save-failures` or `shrink`')
     .option('--out <page>', 'where to write the page', 'report.html')
-    .option('--events <n>', 'how many of the last events the page holds',
+    .option('--events <n>', 'number of most recent events to include',
       integer(eventsMin, itemsMax), eventsDefault)
-    .option('--until <seconds>', 'hold the events before this time, not those before the violation',
+    .option('--until <seconds>', 'show the events before this time instead of those before the failure',
       integer(0, 60_000))
     .action(report);
 }
@@ -43,7 +43,7 @@ async function report(file: string, { out, events, until }: Flags): Promise<void
   const page = boundedPage(withOrigin(recording, recipe, verdict.text), events,
     (items) => withOrigin(recordLast(items).recording, recipe, verdict.text));
   write(out, page);
-  const said = result.violation === null ? 'no oracle had anything to say'
+  const said = result.violation === null ? 'all checks passed'
     : `${result.violation.oracle} at ${(result.violation.atMs / 1000).toFixed(3)} s`;
   console.log(`${out}: ${said}; ${(Buffer.byteLength(page) / 1e6).toFixed(1)} MB, opens in any browser`);
   if (recipe.recorded !== null) console.log(verdict.text);

@@ -28,16 +28,16 @@ const notesMax = 40;
 
 export function runCommand(): Command {
   return drawFlags(new Command('run')
-    .description('run one seed, or one plan: its faults, then a verdict')
-    .option('--seed <n>', 'which run', seed, 1)
+    .description('run one seed or a saved plan')
+    .option('--seed <n>', 'the random seed', seed, 1)
     .option('--trace', 'print a line per event')
-    .option('--twin', 'run the same without faults too, and compare the ends')
-    .addOption(new Option('--plan <file>', 'run this plan, or that of this artefact, instead of drawing one')
+    .option('--twin', 'also run without faults, and compare the final states')
+    .addOption(new Option('--plan <file>', 'run the fault plan in this file instead of a random one')
       .conflicts(['seed', 'seeds', 'peers', 'minutes', 'classes', 'users']))
-    .option('--save <file>', 'write an artefact: the plan, to be edited or replayed, and what came of it'))
+    .option('--save <file>', 'save the fault plan and the result, to edit or replay'))
     .option('--seeds <a..b>', 'the same as `sim swarm`', range)
     .option(...workersOption)
-    .option('--keep-going', 'of `--seeds`: do not end at the first failure')
+    .option('--keep-going', 'with --seeds, continue after a failure')
     .action(run);
 }
 

@@ -17,12 +17,12 @@ const peersMax = 1_000, podsMax = 30_000;
 
 export function scaleCommand(): Command {
   return new Command('scale')
-    .description('run a large cluster: how long pods take to run, and to run again after failures')
-    .option('--seed <n>', 'which run', seed, 1)
-    .option('--peers <n>', 'how many machines', integer(3, peersMax), 1_000)
-    .option('--pods <n>', 'how many pods', integer(1, podsMax), 10_000)
-    .option('--one-in-dies <n>', 'besides the leader, one machine in so many dies', integer(2, peersMax), 50)
-    .option('--minutes <n>', 'simulated minutes, at least', minutes, 10)
+    .description('measure how long a large cluster takes to start pods and to recover from failures')
+    .option('--seed <n>', 'the random seed', seed, 1)
+    .option('--peers <n>', 'number of nodes', integer(3, peersMax), 1_000)
+    .option('--pods <n>', 'number of pods', integer(1, podsMax), 10_000)
+    .option('--one-in-dies <n>', 'kill one node in N, as well as the leader', integer(2, peersMax), 50)
+    .option('--minutes <n>', 'minimum simulated minutes', minutes, 10)
     .action(scale);
 }
 

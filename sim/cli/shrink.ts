@@ -27,12 +27,12 @@ const runsDefault = 500, runsMost = 100_000, secondsDefault = 900, secondsMost =
 
 export function shrinkCommand(): Command {
   return new Command('shrink')
-    .description('find the smallest plan that still fails by the same oracle')
-    .argument('<file>', 'an artefact, or a plan that fails')
-    .option('--out <file>', 'where the artefact of the smallest goes (default: FILE with .min before .json)')
+    .description('find the smallest plan that still fails the same check')
+    .argument('<file>', 'a saved run or plan that fails')
+    .option('--out <file>', 'where to save the smallest run (default: NAME.min.json)')
     .option(...workersOption)
-    .option('--runs <n>', 'end after so many', integer(1, runsMost), runsDefault)
-    .option('--seconds <n>', 'end after so long', integer(1, secondsMost), secondsDefault)
+    .option('--runs <n>', 'stop after this many runs', integer(1, runsMost), runsDefault)
+    .option('--seconds <n>', 'stop after this many seconds', integer(1, secondsMost), secondsDefault)
     .action(shrinkFile);
 }
 
@@ -51,7 +51,7 @@ async function shrinkFile(file: string, flags: ShrinkFlags): Promise<void> {
     const outcome = await crew.run(job);
     expectFailure(file, recipe, outcome);
     const size = sizeOf(plan, outcome.users.length);
-    line.print(`${outcome.violation?.oracle} fails with ${size}; looking for less`);
+    line.print(`${outcome.violation?.oracle} fails with ${size}; looking for a smaller plan`);
     const found = await shrink({
       job, outcome, lanes: flags.workers, runsMax: flags.runs,
       run: (each) => crew.run(each),
@@ -72,7 +72,7 @@ async function shrinkFile(file: string, flags: ShrinkFlags): Promise<void> {
 function expectFailure(
   file: string, { recorded }: Recipe, outcome: Outcome | null,
 ): asserts outcome is Outcome {
-  if (outcome === null) throw new BadInput(`${file}: its run has no end here: there is nothing to shrink by`);
+  if (outcome === null) throw new BadInput(`${file}: the run hangs or crashes and can't be shrunk; try \`sim replay --trace\``);
   if (outcome.violation !== null) return;
   const changed = recorded === null ? [] : differences(recorded, provenance());
   throw new BadInput(`${file}: its run passes: there is nothing to shrink`
@@ -131,6 +131,6 @@ function shrunkText(before: FaultPlan, was: Outcome, found: Shrunk, elapsedMs: n
     `trace ${hash}`,
     `from ${sizeOf(before, was.users.length)}`,
     `  to ${sizeOf(plan, users.length)}, in ${counted(runs, 'run')} and ${durationText(elapsedMs)}`
-    + (finished ? '' : '; the search was ended: --runs and --seconds allow more'),
+    + (finished ? '' : '; stopped early; raise --runs or --seconds to search further'),
   ].join('\n');
 }

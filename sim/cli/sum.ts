@@ -15,14 +15,14 @@ export interface Sum {
 
 export function sumCommand(): Command {
   return new Command('sum')
-    .description('add up what the parts of a campaign have printed')
-    .argument('<file>', 'the logs of all its pods, one after the other; -: standard input')
+    .description('total the results of a campaign')
+    .argument('<file>', 'the concatenated logs of its pods, or - for standard input')
     .action(sum);
 }
 
 function sum(file: string): void {
   const { parts, seeds, failed, marks: reached } = sumOf(read(file));
-  if (parts === 0) throw new BadInput(`${file} has nothing that \`sim swarm\` prints at its end`);
+  if (parts === 0) throw new BadInput(`${file} contains no \`sim swarm\` summary; pass the complete logs`);
   console.log(`${parts} parts, ${seeds} seeds, ${failed} failed\n${marksText(reached)}`);
   process.exitCode = failed > 0 || neverReached(reached).length > 0 ? 1 : 0;
 }

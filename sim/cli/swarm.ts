@@ -44,16 +44,16 @@ const plainEvery = 100;
 
 export function swarmCommand(): Command {
   return drawFlags(new Command('swarm')
-    .description('run many seeds, and count what fails by oracle')
-    .requiredOption('--seeds <a..b>', 'which, both ends included', range)
+    .description('run many seeds and count the failures of each check')
+    .requiredOption('--seeds <a..b>', 'range of seeds, inclusive', range)
     .option(...workersOption)
-    .option('--keep-going', 'do not end at the first failure')
-    .option('--save-failures <dir>', 'write an artefact for each failure: DIR/seed-N.json'))
-    .option('--marks', 'count rare states, and fail if one was never reached (of parts: see `sim sum`)')
-    .option('--record <file>', 'note there what passes, and go on from what it says')
-    .option('--quieter <why>', 'go on though oracles changed: they say no more than before, and why', reason)
+    .option('--keep-going', 'continue after a failure')
+    .option('--save-failures <dir>', 'save each failed run as DIR/seed-N.json'))
+    .option('--marks', 'count rare states, and fail if one was never reached (with --parts, see `sim sum`)')
+    .option('--record <file>', 'record passed seeds in this file, and skip them next time')
+    .option('--quieter <why>', 'keep the record after checks were only relaxed; give the reason', reason)
     .option('--parts <n>', 'run only one of N equal parts of the seeds', integer(1, partsMax))
-    .option('--part <k>', `which one, from 0 (default: $${partVariable})`, part)
+    .option('--part <k>', `which part, from 0 (default: $${partVariable})`, part)
     .action(swarm);
 }
 
@@ -64,20 +64,20 @@ function part(text: string): number {
 }
 
 function reason(text: string): string {
-  if (text.trim() === '') throw new InvalidArgumentError('It must say why.');
+  if (text.trim() === '') throw new InvalidArgumentError('Give a reason.');
   return text;
 }
 
 export async function swarm(flags: SwarmFlags): Promise<void> {
   if (flags.quieter !== undefined && flags.record === undefined) {
-    throw new BadInput('--quieter speaks of --record, which is missing');
+    throw new BadInput('--quieter needs --record');
   }
   const startedMs = performance.now();
   const [from, to] = partOf(flags, process.env[partVariable]);
   const progress = createProgressLine();
   const record = flags.record === undefined ? null : openRecord(flags.record, drawText(flags), flags.quieter);
   if (record?.outdated === true) {
-    console.log(`${flags.record} is of other code, packages, Node or options: it begins anew`);
+    console.log(`${flags.record} was recorded with different code, packages, Node or options; starting over`);
   }
   const of = to - from + 1 - countOf(record?.passed() ?? [], from, to);
   const origin = provenance(), launch = await launchWith(flags.mutant ?? null);
@@ -112,7 +112,7 @@ export function partOf(
   variable: string | undefined,
 ): readonly [number, number] {
   if (parts === undefined) {
-    if (chosen !== undefined) throw new BadInput('--part says which of --parts, which is missing');
+    if (chosen !== undefined) throw new BadInput('--part needs --parts');
     return [from, to];
   }
   const index = chosen ?? (variable === undefined || variable === '' ? NaN : Number(variable));
@@ -192,12 +192,12 @@ export function sumsText(
   const failed = [...failures.values()].reduce((sum, seeds) => sum + seeds.length, 0);
   const speed = Math.round(simulatedMs / Math.max(1, elapsedMs));
   return [
-    ...lost ? [`the last ${lossesInRowMax} seeds and more had no outcome: the swarm ended`] : [],
+    ...lost ? [`the last ${lossesInRowMax} seeds hung or crashed, so the swarm stopped`] : [],
     ...[...failures].sort(([a], [b]) => (a < b ? -1 : 1)).map(([oracle, seeds]) =>
       `${oracle}: ${seeds.length}, seeds ${seeds.join(' ')}`),
     `${done}${done < of ? ` of ${of}` : ''} seeds, ${failed} failed, `
     + `${Math.round(simulatedMs / 60_000)} minutes simulated in ${durationText(elapsedMs)} `
     + `(${speed}× real time), ${events} events`,
-    ...undecided > 0 ? [`${undecided} histories of clients were too long to judge by their order`] : [],
+    ...undecided > 0 ? [`${undecided} client histories were too long to check for linearizability`] : [],
   ].join('\n');
 }

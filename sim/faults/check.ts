@@ -16,7 +16,7 @@ export class PlanError extends Error { override name = 'PlanError'; }
 
 export function checkPlan(raw: unknown): FaultPlan {
   const whole = record(raw, 'the plan');
-  if (whole['version'] !== 1) fail('version', `1 is known here, not ${show(whole['version'])}`);
+  if (whole['version'] !== 1) fail('version', `1 is the only supported version, not ${show(whole['version'])}`);
   const peers = integer(1, peersMax)(whole['peers'], 'peers');
   const plan = shaped<FaultPlan>(planShape(peers), optionalInPlan)(raw, '') as FaultPlan;
   const { faults, healMs, minutes, clocks, core } = plan;
@@ -25,7 +25,7 @@ export function checkPlan(raw: unknown): FaultPlan {
   if (healMs > minutes * 60_000) fail('healMs', `at most the whole run, ${minutes * 60_000}`);
   faults.forEach(({ atMs, forMs }, n) => {
     const before = faults[n - 1];
-    if (before !== undefined && before.atMs > atMs) fail(`faults[${n}].atMs`, 'faults are in order of time');
+    if (before !== undefined && before.atMs > atMs) fail(`faults[${n}].atMs`, 'faults must be sorted by time');
     if (atMs + forMs <= healMs) return;
     fail(`faults[${n}].forMs`, `over by healMs, ${healMs}, not at ${atMs + forMs}`);
   });
@@ -72,7 +72,7 @@ function clock(value: unknown, path: string): unknown {
 /** Beyond it, leases promise nothing. */
 function drift(value: unknown, path: string): unknown {
   if (typeof value === 'number' && Math.abs(value) > driftPpmMax) {
-    fail(path, `at most ${driftPpmMax} either way, not ${value}: the leader's lease bears no more`);
+    fail(path, `at most ${driftPpmMax} either way, not ${value}: the leader's lease is unsafe beyond that`);
   }
   return number(-driftPpmMax, driftPpmMax)(value, path);
 }
@@ -172,7 +172,7 @@ function shaped<T>(shape: Shape<T>, optional: readonly string[] | 'all' = []): C
     const at = (name: string): string => (path === '' ? name : `${path}.${name}`);
     const unknown = Object.keys(found).find((name) => !Object.hasOwn(checks, name));
     if (unknown !== undefined) {
-      fail(at(unknown), `no such field; there are ${Object.keys(checks).join(', ')}`);
+      fail(at(unknown), `unknown field; expected one of ${Object.keys(checks).join(', ')}`);
     }
     for (const [name, check] of Object.entries(checks)) {
       if (found[name] !== undefined) check(found[name], at(name));

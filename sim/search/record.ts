@@ -100,7 +100,7 @@ function readStored(path: string): Stored {
     && Array.isArray(value.passed)
     && value.passed.every((range) => Array.isArray(range) && range.length === 2
       && range.every(Number.isSafeInteger) && range[0] <= range[1] && range[1] - range[0] < seedsMax);
-  if (!whole) throw new BadInput(`${path} is no record of a campaign`);
+  if (!whole) throw new BadInput(`${path} is not a campaign record; give --record another file`);
   return value as Stored;
 }
 

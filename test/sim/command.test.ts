@@ -27,15 +27,15 @@ for (const [args, pattern] of [
   ['run --seed x', /'--seed <n>' argument 'x' is invalid. It must be a whole number/],
   ['--peers 0', /'--peers <n>' argument '0' is invalid. It must be a whole number, 1 to 200/],
   ['run --minutes -1', /more than 0/],
-  ['run --classes crash,flood', /"flood" is none of partition/],
-  ['run --canary tweety', /"tweety" is none of acknowledge-early/],
+  ['run --classes crash,flood', /"flood" is not one of partition/],
+  ['run --canary tweety', /"tweety" is not one of acknowledge-early/],
   ['run --plan /nowhere/plan.json', /^sim: \/nowhere\/plan.json can't be read/],
   ['run --frob', /unknown option '--frob'/],
   ['swarm', /required option '--seeds <a..b>' not specified/],
-  ['swarm --seeds 5..1', /two numbers with two dots/],
+  ['swarm --seeds 5..1', /a range, such as/],
   ['swarm --seeds 1..10 --parts 3', /--parts 3 needs --part, or JOB_COMPLETION_INDEX/],
-  ['swarm --seeds 1..2 --quieter why', /--quieter speaks of --record, which is missing/],
-  ['swarm --seeds 1..2 --record /nowhere.json --quieter=', /It must say why/],
+  ['swarm --seeds 1..2 --quieter why', /--quieter needs --record/],
+  ['swarm --seeds 1..2 --record /nowhere.json --quieter=', /Give a reason/],
   ['replay', /missing required argument 'file'/],
   ['replay package.json', /^sim: package.json has version "\d/],
   ['shrink /nowhere.json', /can't be read/],
@@ -123,7 +123,7 @@ test('what passes can\'t be shrunk; what is edited is another trace', () => {
   const saved = JSON.parse(readFileSync(file, 'utf8')) as Artefact;
   const edited = join(folder, 'edited.json');
   writeFileSync(edited, JSON.stringify({ ...saved, plan: { ...saved.plan, faults: [] } }));
-  assert.match(sim(`replay ${edited}`).out, /another trace than recorded/);
+  assert.match(sim(`replay ${edited}`).out, /the trace differs from the recording/);
 });
 
 test('a swarm is exit code 1 if a seed fails, and writes an artefact of each that does', () => {
@@ -148,10 +148,13 @@ test('a swarm that must reach every mark fails by those that it does not', () =>
   assert.match(out, /\n +never  \S+: /);
 });
 
-test('the example of docs/red-seed.md fails as the page says', () => {
-  const { status, out } = sim('replay docs/red-seed.json');
-  assert.is(status, 1);
-  assert.match(out, /FAIL  elects-the-complete: .*\n +peer-1 votes for peer-3 in term 3, whose log is/);
+test('the commands of docs/red-seed.md do what the page says', () => {
+  const commands = readFileSync('docs/red-seed.md', 'utf8').match(/(?<=^ {4}npm run sim -- ).*/gm) ?? [];
+  const results = commands.map((command) => sim(command.replaceAll(' failures', ` ${join(folder, 'tutorial')}`)));
+  assert.equal(results.map(({ status }) => status), [1, 1, 0, 0]);
+  for (const { out } of results) assert.match(out, 'committed-is-durable');
+  assert.match(results[1].out, 'the same trace as recorded');
+  assert.match(results[2].out, 'to 0 faults, 0 users');
 });
 
 test('a plan says it all: flags that would draw another are refused beside it', () => {

@@ -234,11 +234,11 @@ type Change = Record<string, unknown>;
 const withFault = (fault: Change): Change => ({ faults: [{ atMs: 5_000, forMs: 1_000, ...fault }] });
 
 for (const [change, message] of [
-  [{ version: 2 }, 'version: 1 is known here, not 2'],
+  [{ version: 2 }, 'version: 1 is the only supported version, not 2'],
   [{ peers: 0 }, 'peers: an integer, 1 to 1000, not 0'],
   [{ peers: 4 }, 'clocks: one for each of 4 peers, not 3'],
   [{ seed: undefined }, 'seed: is missing'],
-  [{ seeds: 3 }, 'seeds: no such field; there are version, seed, '],
+  [{ seeds: 3 }, 'seeds: unknown field; expected one of version, seed, '],
   [{ minutes: '5' }, 'minutes: a number, 0 to 1000, not "5"'],
   [{ healMs: 70_000 }, 'healMs: at most the whole run, 60000'],
   [{ classes: ['crash', 'flood'] }, 'classes[1]: partition or '],
@@ -249,12 +249,12 @@ for (const [change, message] of [
   [{ core: [] }, 'core: at least one peer'],
   [{ core: [4] }, 'core[0]: an integer, 1 to 3, not 4'],
   [{ faults: {} }, 'faults: a list, not {}'],
-  [{ faults: [old.faults[1], old.faults[0]] }, 'faults[1].atMs: faults are in order of time'],
+  [{ faults: [old.faults[1], old.faults[0]] }, 'faults[1].atMs: faults must be sorted by time'],
   [withFault({ kind: 'flood' }), 'faults[0].kind: one of partition, '],
   [withFault({}), 'faults[0].kind: one of'],
   [withFault({ kind: 'pause', peer: 9 }), 'faults[0].peer: an integer, 1 to 3, not 9'],
   [withFault({ kind: 'pause', peers: [1] }),
-    'faults[0].peers: no such field; there are kind, atMs, forMs, peer'],
+    'faults[0].peers: unknown field; expected one of kind, atMs, forMs, peer'],
   [withFault({ kind: 'pause', peer: 1, forMs: 40_000 }),
     'faults[0].forMs: over by healMs, 33000, not at 45000'],
   [withFault({ kind: 'clog', links: [[1, 1]] }), 'faults[0].links[0]: two different peers'],

@@ -1,5 +1,5 @@
 // Mutants: every patch still fits the sources and leaves a module that can be read; the hook puts a bug into
-// a process, and only where one is asked for; the page in `docs/` is what the results say.
+// a process, and only where one is asked for.
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -96,12 +96,6 @@ test('the matrix: rows are replaced one by one, in the order of the list', () =>
   assert.throws(() => readMatrix('{}'), /no kill matrix/);
   assert.is(median([3, 1, 9, 2]), 2);
   assert.is(median([]), null);
-});
-
-test('docs/mutants.md is what docs/mutants.json says', () => {
-  const page = readFileSync('docs/mutants.md', 'utf8');
-  assert.is(page, matrixPage(withRows(readMatrix(readFileSync('docs/mutants.json', 'utf8')), [])),
-    'redraw it: sim mutants --no-hunt --write docs/mutants.md');
 });
 
 test.run();

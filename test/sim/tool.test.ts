@@ -89,7 +89,7 @@ test('a campaign\'s record goes on where it ended, and begins anew for another k
   assert.equal([kept.outdated, kept.passed()], [false, [[1, 3], [7, 8]]]);
   assert.match(readFileSync(join(folder, 'louder.json'), 'utf8'),
     /"seeds": 4,\s+"why": "no false alarm any more"/);
-  assert.match(refusal(() => openRecord(written('not-one.json', small), draw)), /is no record of a campaign/);
+  assert.match(refusal(() => openRecord(written('not-one.json', small), draw)), /is not a campaign record; give --record another file/);
 });
 
 test('a bare plan is a recipe, and no artefact', () => {
@@ -97,19 +97,19 @@ test('a bare plan is a recipe, and no artefact', () => {
   assert.equal(readRecipe(file), { plan: small, canary: null, mutant: null, recorded: null, twin: false });
   const ended = { ...artefact, violation: { ...artefact.violation, oracle: 'same-end-state' } };
   assert.ok(readRecipe(written('twin.json', ended)).twin, 'what failed beside a twin is replayed beside one');
-  assert.match(refusal(() => readArtefact(file)), /is a plan, not an artefact/);
+  assert.match(refusal(() => readArtefact(file)), /is a plan, not a saved run/);
 });
 
 const without = (name: string): object => Object.fromEntries(
   Object.entries(artefact).filter(([each]) => each !== name));
 
 for (const [name, value, pattern] of [
-  ['words', 'once upon a time', /is no JSON/],
-  ['list', [1, 2], /neither an artefact nor a plan: not a JSON object/],
+  ['words', 'once upon a time', /is not valid JSON/],
+  ['list', [1, 2], /neither a saved run nor a plan: not a JSON object/],
   ['version', { ...artefact, version: 2 }, /has version 2, not 1/],
   ['no-version', { seed: 1 }, /has version undefined, not 1/],
-  ['nothing', { version: 1 }, /neither an artefact nor a plan: peers: an integer, 1 to 1000, not nothing/],
-  ['plan-text', { ...artefact, plan: 'all well' }, /holds a plan that is none: it is not an object/],
+  ['nothing', { version: 1 }, /neither a saved run nor a plan: peers: an integer, 1 to 1000, not nothing/],
+  ['plan-text', { ...artefact, plan: 'all well' }, /contains an invalid plan: it is not an object/],
   ['no-faults', { ...artefact, plan: { ...small, faults: undefined } }, /faults: is missing/],
   ['clocks', { ...artefact, plan: { ...small, peers: 4 } }, /clocks: one for each of 4 peers, not 3/],
   ['stranger', { ...small, faults: [{ kind: 'pause', atMs: 1, forMs: 1, peer: 9 }] }, /\[0\]\.peer: an i/],
@@ -135,7 +135,7 @@ test('a file that is not there, or can\'t be written, is an error of whoever nam
   assert.match(refusal(() => writeArtefact(inFile, artefact)), /can't be written/);
 });
 
-test('what is another trace than recorded says what else is another', () => {
+test('what is the trace differs from the recording says what else is another', () => {
   const now = { commit: 'c0ffee', lock: 'abc', node: 'v24.0.0' };
   const same = { hash: artefact.hash, violation: artefact.violation };
   assert.equal(compare(artefact, same, now),
@@ -153,7 +153,7 @@ test('what is another trace than recorded says what else is another', () => {
   assert.not(edited.wrong);
   assert.match(edited.text, /\n {2}the plan was edited$/);
   assert.equal(differences({ ...now, commit: 'c0ffee+' }, { ...now, commit: 'c0ffee+' }),
-    ['commit c0ffee+: changed sources, then or now']);
+    ['commit c0ffee+: uncommitted changes, then or now']);
 });
 
 const marksOf = (seed: number): Outcome['marks'] =>
@@ -203,7 +203,7 @@ test('a swarm that keeps going counts each seed once, by the oracle that spoke',
   assert.is(started, 3);
   const text = sumsText(result, 20, 60_000);
   assert.match(text, /^converges: 1, seeds 9\nsilence: 2, seeds 4 15\n20 seeds, 3 failed, 20 minutes/);
-  assert.match(text, /\n20 histories of clients were too long to judge by their order$/);
+  assert.match(text, /\n20 client histories were too long to check for linearizability$/);
 });
 
 test('a swarm stops at the first failure; seeds under way are still counted', async () => {
@@ -226,7 +226,7 @@ test('a swarm whose workers all die ends, and says so', async () => {
   const all = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [i + 1, 'died']));
   const { result } = await swarmOf(all, { workers: 1 });
   assert.is(result.done, 10);
-  assert.match(sumsText(result, 20, 1_000), /^the last 10 seeds and more had no outcome: the swarm ended\n/);
+  assert.match(sumsText(result, 20, 1_000), /^the last 10 seeds hung or crashed, so the swarm stopped\n/);
   const { 7: _, ...most } = all;
   assert.is((await swarmOf(most, { workers: 1 })).result.done, 17);
 });
@@ -278,7 +278,7 @@ test('the parts of a campaign hold every seed once', () => {
   assert.equal(partOf({ seeds: [1, 10], parts: 2, part: 1 }, undefined), [6, 10]);
   assert.match(refusal(() => partOf({ seeds: [1, 10], parts: 2 }, undefined)), /needs --part.*not set/);
   assert.match(refusal(() => partOf({ seeds: [1, 10], parts: 2 }, '2')), /from 0 to 1; it is 2/);
-  assert.match(refusal(() => partOf({ seeds: [1, 10], part: 1 }, '2')), /--parts, which is missing/);
+  assert.match(refusal(() => partOf({ seeds: [1, 10], part: 1 }, '2')), /--part needs --parts/);
 });
 
 test('a campaign is an Indexed Job whose pods take their part by their index', () => {
@@ -379,7 +379,7 @@ test('a run that differs elsewhere each time, or only at the end, is told from o
   const verdict = await compareRuns(job, calm, chance);
   if (verdict.same) return assert.unreachable('they differ');
   assert.is(verdict.first, null);
-  assert.match(differenceText('seed 7', verdict), /elsewhere each time/);
+  assert.match(differenceText('seed 7', verdict), /different event in each run/);
   const ending: Recorder = async () => ({ hash: 'c', rolling: long, lines: [] });
   const end = await compareRuns(job, calm, ending);
   assert.ok(!end.same && end.event === null);
