@@ -35,6 +35,13 @@ import { rootCaController } from './controllers/root-ca.ts';
 import { serviceAccountController } from './controllers/serviceaccount.ts';
 import { tokenSecretsController } from './controllers/token-secrets.ts';
 import { trustController } from './controllers/trust.ts';
+import { daemonSetController } from './controllers/daemonset/controller.ts';
+import { statefulSetController } from './controllers/statefulset/controller.ts';
+import { volumeClaimController } from './controllers/volume/claims.ts';
+import { defaultClassController } from './controllers/volume/default-class.ts';
+import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
+import { volumeMatchingController } from './controllers/volume/matching.ts';
+import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { evictionController } from './node/eviction.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
@@ -63,6 +70,7 @@ const definitions: readonly ControllerDefinition[] = [
   defaultRolesController,
   defaultFlowsController,
   priorityClassesController,
+  defaultClassController,
   aggregationController,
   namespaceController,
   definitionController,
@@ -77,6 +85,12 @@ const definitions: readonly ControllerDefinition[] = [
   certificatesController,
   deploymentController,
   replicaSetController,
+  daemonSetController,
+  statefulSetController,
+  volumeClaimController,
+  ephemeralClaimController,
+  volumeMatchingController,
+  persistentVolumeController,
   cronJobController,
   jobController,
   strandedController,

@@ -5,7 +5,7 @@ import type { ObjectKey } from '../ids.ts';
 import { at, listAt, textAt } from './fields.ts';
 import { compareQuantities } from './quantity.ts';
 import { matchesSelector } from './selector.ts';
-import type { LabelOperator } from './selector.ts';
+import type { NodeSelector } from './placement-types.ts';
 import type { Condition, KubeObject, LabelSelector, ObjectReference, Pod, ResourceList } from './types.ts';
 
 export const storage = {
@@ -43,21 +43,13 @@ export interface PersistentVolumeClaim extends KubeObject {
   };
 }
 
-interface Requirement { readonly key: string; readonly operator: LabelOperator; readonly values?: readonly string[] }
-
 export interface PersistentVolume extends KubeObject {
   readonly spec: {
     readonly accessModes?: readonly string[];
     readonly capacity?: ResourceList;
     readonly claimRef?: ObjectReference;
     readonly mountOptions?: readonly string[];
-    readonly nodeAffinity?: {
-      readonly required?: {
-        readonly nodeSelectorTerms: readonly {
-          readonly matchExpressions?: readonly Requirement[]; readonly matchFields?: readonly Requirement[];
-        }[];
-      };
-    };
+    readonly nodeAffinity?: { readonly required?: NodeSelector };
     readonly persistentVolumeReclaimPolicy?: 'Retain' | 'Delete' | 'Recycle';
     readonly storageClassName?: string;
     readonly volumeAttributesClassName?: string;

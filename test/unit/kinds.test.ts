@@ -112,6 +112,12 @@ function run(one: Lifecycle): void {
   }
   if (one.columns !== undefined) checkTable(one, client, own);
   if (one.refused !== undefined) refuses(one, client, named('refused'));
+  // No controller runs here to remove the protection finalizers.
+  const protection = { PersistentVolume: 'pv', PersistentVolumeClaim: 'pvc' }[object.kind];
+  for (const { metadata } of protection === undefined ? [] : listed()) {
+    assert.equal(metadata.finalizers, [`kubernetes.io/${protection}-protection`]);
+    ask('PATCH', `${path}/${metadata.name}`, { metadata: { finalizers: null } }, merge);
+  }
   assert.is(ask('DELETE', own).status, 200);
   assert.is(ask('GET', own).status, 404);
   assert.is(listed().length, names.length - 1);

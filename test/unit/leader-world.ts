@@ -75,7 +75,7 @@ export function createWorld(): World {
   // The roles, flows and APIServices that every cluster has come first; the objects of a test count from one.
   let uids = -[
     ...defaultClusterRoles, ...defaultClusterRoleBindings, ...defaultRoles, ...defaultRoleBindings,
-    ...defaultSchemas, ...defaultLevels, ...systemPriorityClasses, ...localServices(state),
+    ...defaultSchemas, ...defaultLevels, ...systemPriorityClasses, ...localServices(state), 'the default StorageClass',
   ].length;
   let routes: readonly Route[] | null = null, leader: LeaderActors | null = null, written: Change[] = [];
   const random = createRandom(1);
@@ -295,7 +295,7 @@ export function remove(
 }
 
 export function keyAt(resource: ResourceName, name: string, namespace: string): ObjectKey {
-  const clustered = resource === resources.nodes || resource === resources.namespaces;
+  const clustered = resourceTable.find((one) => nameOf(one) === resource)?.namespaced === false;
   return objectKey(resource, clustered ? '' : namespace, name);
 }
 

@@ -56,6 +56,8 @@ export interface Reconciliation {
   readonly steps: readonly Step[];
   /** Look again after this, though nothing changed. Only heeded where there was nothing to write. */
   readonly requeueAfterMs?: number;
+  /** Events that go with no write, such as why an object is waiting. */
+  readonly notes?: readonly Note[];
 }
 
 /** What a reconciliation needs besides the state. */
@@ -287,7 +289,7 @@ function createWorker(
   function reconcile(context: ControllerContext, key: string): void {
     const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw);
     const { nowWallMs, uid, suffix: nextSuffix, answers } = thinking.context();
-    const { steps, requeueAfterMs } = definition.reconcile(services.state(), key, {
+    const { steps, requeueAfterMs, notes = [] } = definition.reconcile(services.state(), key, {
       nowWallMs, newUid: uid, suffix: nextSuffix, refusal: context.refusals[key] ?? null,
       ...callouts === undefined || answers === undefined ? {} : { answers }, asked: thinking.rounds > 0,
     });
@@ -299,6 +301,7 @@ function createWorker(
       return;
     }
     thinkings.delete(key);
+    notes.forEach(say);
     if (steps.length === 0) {
       delete context.refusals[key];
       done(

@@ -22,6 +22,8 @@ export interface Creation {
   readonly user: UserInfo;
   /** The pod that is made as the `at`th; asked again where its name is taken. */
   readonly newPod: (at: number) => Pod;
+  /** The message of the event for a created pod. */
+  readonly describe?: (pod: Pod) => string;
 }
 
 /** Pods of one command, so many that it stays well below what a log entry may hold. */
@@ -37,7 +39,8 @@ export function podsPerCommand(template: PodTemplateSpec): number {
  * a few rounds, and where there is none, little is written in vain.
  */
 export function creations(state: State, what: Creation, count: number, context: ReconcileContext): Step[] {
-  const { owner } = what, most = podsPerCommand(what.template), slow = context.refusal !== null;
+  const { owner, describe = (pod: Pod): string => `Created pod: ${pod.metadata.name}` } = what;
+  const most = podsPerCommand(what.template), slow = context.refusal !== null;
   const taken = new Set<string>(), steps: Step[] = [], askedMax = slow ? 1 : limits.podsAskedMax;
   const refused: Note = { ...noteOf(owner, 'FailedCreate', 'Error creating: '), type: 'Warning' };
   let left = context.asked === true ? Math.min(count, askedMax) : count;
@@ -48,7 +51,7 @@ export function creations(state: State, what: Creation, count: number, context: 
     if (pods.length > 0) {
       steps.push({
         ops: pods.map((pod) => createOp(resources.pods, pod)),
-        notes: pods.map((pod) => noteOf(owner, 'SuccessfulCreate', `Created pod: ${pod.metadata.name}`)),
+        notes: pods.map((pod) => noteOf(owner, 'SuccessfulCreate', describe(pod))),
         refused,
       });
     }
@@ -84,13 +87,16 @@ function freshPod({ newPod }: Creation, taken: Set<string>): Pod {
 }
 
 /** Deletes the pods, in commands of a bounded size. */
-export function deletions(owner: KubeObject, pods: readonly Pod[], { nowWallMs }: ReconcileContext): Step[] {
+export function deletions(
+  owner: KubeObject, pods: readonly Pod[], { nowWallMs }: ReconcileContext,
+  describe = (pod: Pod): string => `Deleted pod: ${pod.metadata.name}`,
+): Step[] {
   const steps: Step[] = [];
   for (let at = 0; at < pods.length; at += limits.podsPerCommandMax) {
     const some = pods.slice(at, at + limits.podsPerCommandMax);
     steps.push({
       ops: some.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []),
-      notes: some.map((pod) => noteOf(owner, 'SuccessfulDelete', `Deleted pod: ${pod.metadata.name}`)),
+      notes: some.map((pod) => noteOf(owner, 'SuccessfulDelete', describe(pod))),
     });
   }
   return steps;

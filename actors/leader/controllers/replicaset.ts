@@ -7,7 +7,7 @@
 import { isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
-import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
@@ -22,6 +22,7 @@ import { creations, deletions } from './pod-creation.ts';
 import type { Creation } from './pod-creation.ts';
 import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/pod-state.ts';
 import { podFromTemplate } from './pod-template.ts';
+import { rejectionWaitMs } from './replacement.ts';
 
 export const replicaSetController: ControllerDefinition = {
   name: 'replicaset',
@@ -35,13 +36,14 @@ export const replicaSetController: ControllerDefinition = {
 export function reconcileReplicaSet(state: State, key: string, context: ReconcileContext): Reconciliation {
   const set = get<ReplicaSet>(state, key as ObjectKey);
   if (set === null) return nothing;
-  const near = claimable<Pod>(state, resources.pods, set).filter(isActive);
+  const candidates = claimable<Pod>(state, resources.pods, set), near = candidates.filter(isActive);
   const claimed = claim(set, set.spec.selector, near, resources.pods);
   const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops }] : [];
   const pods = claimed.own;
   const surplus = pods.length - (set.spec.replicas ?? 1);
+  const backoffMs = surplus < 0 ? rejectionWaitMs(candidates.filter(controllerOf), context.nowWallMs) : 0;
   if (set.metadata.deletionTimestamp === undefined && steps.length === 0) {
-    if (surplus < 0) {
+    if (surplus < 0 && backoffMs === 0) {
       const count = Math.min(-surplus, limits.replicaSetBurstMax);
       steps.push(...creations(state, creationOf(set, context), count, context));
     } else if (surplus > 0) {
@@ -57,7 +59,7 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   }
   if (steps.length > 0) return { steps };
   const waits = pods.map((pod) => availableInMs(pod, set.spec.minReadySeconds ?? 0, context.nowWallMs) ?? 0)
-    .filter((ms) => ms > 0);
+    .concat(backoffMs).filter((ms) => ms > 0);
   return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: waits.reduce((a, b) => Math.min(a, b)) };
 }
 

@@ -10,8 +10,9 @@ import { conditionOf, disrupted } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
+import { tolerates } from '../../../cluster/objects/taints.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
-import type { Node, Pod, Taint, Toleration } from '../../../cluster/objects/types.ts';
+import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -23,6 +24,8 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { readyStatus, taintNotReady, taintUnreachable } from './lifecycle.ts';
+
+export { tolerates };
 
 export const evictionController: ControllerDefinition = {
   name: 'taint-eviction',
@@ -96,15 +99,6 @@ export function evictionDueMs(pod: Pod, taints: readonly Taint[], nowWallMs: num
     due = due === null ? until : Math.min(due, until);
   }
   return due;
-}
-
-/** Source: Kubernetes, "Taints and Tolerations: Concepts". */
-export function tolerates(toleration: Toleration, taint: Taint): boolean {
-  const { key = '', operator = 'Equal', value = '', effect } = toleration;
-  if (effect !== undefined && effect !== taint.effect) return false;
-  if (key !== '' && key !== taint.key) return false;
-  if (operator === 'Exists') return true;
-  return key !== '' && value === (taint.value ?? '');
 }
 
 /** Too many nodes are down for their pods to find a place elsewhere. */

@@ -12,6 +12,7 @@ import type { Problem } from '../../protocol/status.ts';
 import { qosClass } from '../resources/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
+import { checkClaimResize } from './claim-resize.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { mutatingPolicies } from './mutating.ts';
@@ -40,6 +41,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PodSecurity', validate: podSecurity },
   { name: 'Priority', mutate: ranked, validate: oneDefault },
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },
+  { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
 ];
 
 const policies: readonly Plugin[] = [

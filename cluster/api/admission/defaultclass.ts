@@ -20,19 +20,21 @@ interface Classed {
   readonly marks: readonly string[];
 }
 
+const claims: Classed = {
+  group: '', kind: 'PersistentVolumeClaim', classes: resourceName('storage.k8s.io/storageclasses'),
+  field: 'storageClassName', annotation: 'volume.beta.kubernetes.io/storage-class',
+  marks: [
+    'storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class',
+  ],
+};
+
 const classed: readonly Classed[] = [
   {
     group: 'networking.k8s.io', kind: 'Ingress', classes: resourceName('networking.k8s.io/ingressclasses'),
     field: 'ingressClassName', annotation: 'kubernetes.io/ingress.class',
     marks: ['ingressclass.kubernetes.io/is-default-class'],
   },
-  {
-    group: '', kind: 'PersistentVolumeClaim', classes: resourceName('storage.k8s.io/storageclasses'),
-    field: 'storageClassName', annotation: 'volume.beta.kubernetes.io/storage-class',
-    marks: [
-      'storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class',
-    ],
-  },
+  claims,
 ];
 
 export function withDefaultClass(write: Admission, object: KubeObject): KubeObject {
@@ -46,6 +48,8 @@ export function withDefaultClass(write: Admission, object: KubeObject): KubeObje
   const { spec } = object as KubeObject & { readonly spec?: object };
   return { ...object, spec: { ...spec, [rule.field]: found.metadata.name } } as KubeObject;
 }
+
+export const defaultStorageClass = (state: State): KubeObject | null => defaultOf(state, claims);
 
 function defaultOf(state: State, { classes, marks }: Classed): KubeObject | null {
   const isDefault = ({ metadata: { annotations = {} } }: KubeObject): boolean =>

@@ -12,12 +12,14 @@ import { at, eachAt, fieldsOf, filled, isMissing, listAt, numberAt, textAt, with
 import { served, statusful } from './kind.ts';
 import { canonicalList } from './podspec.ts';
 import { templateAt, withTemplate } from './podtemplate.ts';
+import type { Template } from './podtemplate.ts';
 import { validatePodTemplate } from './podvalidate.ts';
-import { validateRolling } from './rolling.ts';
-import { among, atLeast, each, fixed, judge, onUpdate } from './rules.ts';
+import { validateAmountOrPercent, validateRolling } from './rolling.ts';
+import { among, atLeast, each, fixed, judge, label, onCreate, onUpdate, shaped } from './rules.ts';
 import type { Rule } from './rules.ts';
 import { forbidden, invalid, notSupported, required, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { validateClaim } from './volumes.ts';
 import { validateLabelSelector, workloadScale } from './workload.ts';
 
 // ── what both have ───────────────────────────────────────────────────────────────────────────────────────
@@ -39,8 +41,17 @@ const pods = (owner: string): Rule => (errors, object) => {
       invalid(errors, 'spec.template.metadata.labels', own, '`selector` does not match template `labels`');
     }
   }
-  validatePodTemplate(errors, template, 'spec.template', owner);
+  validatePodTemplate(errors, withClaimVolumes(template, object), 'spec.template', owner);
 };
+
+/** Containers may mount a StatefulSet's claim templates, which replace volumes of the same name. */
+function withClaimVolumes(template: Template, object: KubeObject): Template {
+  const names = listAt(object, 'spec.volumeClaimTemplates').map((claim) => textAt(claim, 'metadata.name'));
+  if (names.length === 0) return template;
+  const own = listAt(template, 'spec.volumes').filter((volume) => !names.includes(textAt(volume, 'name')));
+  const claimed = names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  return withAt(template, 'spec.volumes', [...own, ...claimed]);
+}
 
 const counts = (...names: readonly string[]): readonly Rule[] =>
   names.map((name) => atLeast(`status?.${name}`, 0));
@@ -65,6 +76,10 @@ export const statefulSet: Resource = served({
     atLeast('spec.revisionHistoryLimit', 0), pods('StatefulSet'),
     ...counts('replicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas',
       'observedGeneration', 'collisionCount'),
+    each('spec.updateStrategy.rollingUpdate?.maxUnavailable?', validateMaxUnavailable),
+    // The names become the host name and subdomain of the pods.
+    onCreate(shaped('metadata.name', label), shaped('spec.serviceName', label)),
+    onCreate(each('spec.volumeClaimTemplates[].spec', validateClaim)),
     onUpdate(validateStatefulUpdate),
   ),
   scale: workloadScale,
@@ -77,7 +92,9 @@ function defaultStatefulSet(one: KubeObject): KubeObject {
     'spec.persistentVolumeClaimRetentionPolicy.whenDeleted': 'Retain',
     'spec.persistentVolumeClaimRetentionPolicy.whenScaled': 'Retain',
   });
-  if (textAt(out, 'spec.updateStrategy.type') === 'RollingUpdate') {
+  // Kubernetes adds no `rollingUpdate` to a strategy that gives only its type.
+  const isTypeOnly = textAt(one, 'spec.updateStrategy.type') !== '' && !at(one, 'spec.updateStrategy.rollingUpdate');
+  if (textAt(out, 'spec.updateStrategy.type') === 'RollingUpdate' && !isTypeOnly) {
     out = filled(out, { 'spec.updateStrategy.rollingUpdate.partition': 0 });
   }
   const claims = listAt(out, 'spec.volumeClaimTemplates').map((claim) => {
@@ -114,6 +131,12 @@ function statefulStrategy(errors: Errors, one: KubeObject): void {
     default:
       return invalid(errors, 'spec.updateStrategy', at(one, 'spec.updateStrategy'),
         "must be 'RollingUpdate' or 'OnDelete'");
+  }
+}
+
+function validateMaxUnavailable(errors: Errors, amount: unknown, path: string): void {
+  if (validateAmountOrPercent(errors, path, amount, 100) && Number.parseInt(String(amount), 10) === 0) {
+    invalid(errors, path, amount, 'cannot be 0');
   }
 }
 

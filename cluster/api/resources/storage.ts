@@ -1,5 +1,5 @@
-// storage.k8s.io/v1: classes of volumes, drivers, and what is attached where. Nothing in Shoal acts on them
-// yet; they are kept for the drivers and provisioners that do.
+// storage.k8s.io/v1: classes of volumes, drivers, and what is attached where. Shoal acts on StorageClasses only;
+// the others are kept for drivers and provisioners.
 // Source: Kubernetes, pkg/apis/storage/validation, SetDefaults_*, and pkg/printers/internalversion.
 
 import type { Resource } from '../model/resource.ts';

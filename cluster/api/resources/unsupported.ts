@@ -93,7 +93,7 @@ export const refusedInLeaseSpec: readonly Refused[] = [
 
 /** Kinds that are stored and served, and on which nothing acts yet: whoever makes one is told. */
 const idle: ReadonlySet<string> = new Set([
-  '/PersistentVolumeClaim', '/ReplicationController', 'apps/DaemonSet', 'apps/StatefulSet',
+  '/ReplicationController',
   'autoscaling/HorizontalPodAutoscaler', 'networking.k8s.io/NetworkPolicy',
   'resource.k8s.io/ResourceClaim',
 ]);

@@ -205,7 +205,7 @@ function withSource(one: KubeObject): KubeObject {
   return copied ? withAt(one, 'spec.dataSource', ref) : one;
 }
 
-function validateClaim(errors: Errors, value: unknown, path: string): void {
+export function validateClaim(errors: Errors, value: unknown, path: string): void {
   const modes = textsAt(value, 'accessModes'), size = at(value, 'resources.requests.storage');
   if (modes.length === 0) required(errors, `${path}.accessModes`, 'at least 1 access mode is required');
   validateModes(errors, modes, `${path}.accessModes`);
@@ -245,8 +245,8 @@ function validateClaimUpdate(errors: Errors, one: KubeObject, old: KubeObject): 
     let spec: object = fieldsOf(at(object, 'spec'));
     if (!bound(old)) spec = withoutAt(spec, 'volumeName');
     if (isBound) spec = withoutAt(withoutAt(spec, 'resources.requests.storage'), 'volumeAttributesClassName');
-    // The class may move from the annotation, where it was once named.
-    const moved = old.metadata.annotations?.[betaClass] === textAt(one, 'spec.storageClassName')
+    // A claim without a class may get one, which must match the annotation if there is one.
+    const moved = [undefined, textAt(one, 'spec.storageClassName')].includes(old.metadata.annotations?.[betaClass])
       && at(old, 'spec.storageClassName') === undefined;
     return moved ? withoutAt(spec, 'storageClassName') : spec;
   };

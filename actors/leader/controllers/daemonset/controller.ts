@@ -1,0 +1,102 @@
+// The DaemonSet controller: one pod on every node that the template's selectors and tolerations allow.
+
+import { controllerUser } from '../../../../cluster/api/admission/own.ts';
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
+import type { Change } from '../../../../cluster/objects/commands.ts';
+import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { isActive, isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import type { Node, Pod } from '../../../../cluster/objects/types.ts';
+import { revisionLabel, workloads } from '../../../../cluster/objects/workloads.ts';
+import type { ControllerRevision, DaemonSet, DaemonSetStatus } from '../../../../cluster/objects/workloads.ts';
+import { claimable, get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { claim, ownersOf } from '../claim.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controller.ts';
+import { creations, deletions } from '../pod-creation.ts';
+import type { Creation } from '../pod-creation.ts';
+import { pruneHistory, revisionOwners, syncHistory } from '../revisions.ts';
+import { keysOfAll, separateSteps } from '../steps.ts';
+import { isAvailable, requeueFor, revisionOfPod, statusSteps, withoutZeros } from '../workload-status.ts';
+import { newDaemonPod, slotsOf } from './placement.ts';
+import type { Slot } from './placement.ts';
+import { planDaemons } from './plan.ts';
+
+const { daemonSets } = workloads;
+const user = controllerUser('daemon-set-controller');
+
+export const daemonSetController: ControllerDefinition = {
+  name: 'daemonset',
+  component: 'daemonset-controller',
+  keysOf: affectedSets,
+  allKeys: (state) => keysOfAll(state, daemonSets),
+  reconcile,
+};
+
+function affectedSets(state: State, change: Change): readonly string[] {
+  const { resource } = splitKey(change.key);
+  if (resource === workloads.revisions) return revisionOwners(state, change, daemonSets, 'DaemonSet');
+  if (resource !== resources.nodes) return ownersOf(state, change, daemonSets, 'DaemonSet');
+  const traits = (node: Node | null): unknown => [node?.metadata.labels ?? {}, node?.spec?.taints ?? []];
+  const isSame = change.type === 'MODIFIED' && sameContent(traits(change.object), traits(change.previous));
+  return isSame ? [] : keysOfAll(state, daemonSets);
+}
+
+function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+  const set = get<DaemonSet>(state, key as ObjectKey);
+  if (set === null) return nothing;
+  const { own, ops } = claim(set, set.spec.selector, claimable<Pod>(state, resources.pods, set), resources.pods);
+  if (ops.length > 0) return { steps: separateSteps(ops) };
+  const history = syncHistory(state, daemonSets, set, revisionLabel, context);
+  if ('steps' in history) return history;
+
+  const hash = hashOf(history.latest);
+  const slots = slotsOf(set, list<Node>(state, resources.nodes), own);
+  const inUse = new Set(own.map(revisionOfPod));
+  const steps = [
+    ...statusSteps(daemonSets, set, countNodes(set, slots, hash, context.nowWallMs)),
+    ...isDeleting(set) ? [] : podSteps(state, set, slots, hash, context),
+    ...pruneHistory(set, history, (one) => inUse.has(hashOf(one)), context),
+  ];
+  return { steps, ...requeueFor(set, own, context.nowWallMs) };
+}
+
+const hashOf = ({ metadata }: ControllerRevision): string => metadata.labels?.[revisionLabel] ?? metadata.uid;
+
+function podSteps(
+  state: State, set: DaemonSet, slots: readonly Slot[], hash: string, context: ReconcileContext,
+): readonly Step[] {
+  const { create, remove } = planDaemons(set, slots, hash, context.nowWallMs);
+  const { podsPerRoundMax } = workloadLimits;
+  const creation: Creation = {
+    owner: set, template: set.spec.template, user,
+    newPod: (position) => newDaemonPod(set, create[position] ?? '', hash, context),
+  };
+  return [
+    ...deletions(set, remove.filter((pod) => !isTerminating(pod)).slice(0, podsPerRoundMax), context),
+    ...creations(state, creation, Math.min(create.length, podsPerRoundMax), context),
+  ];
+}
+
+/** A node counts by its oldest pod, so it is up to date only once a surge has removed the old one. */
+function countNodes(set: DaemonSet, slots: readonly Slot[], hash: string, nowWallMs: number): DaemonSetStatus {
+  const wanted = slots.filter((slot) => slot.wanted);
+  const pods = wanted.flatMap((slot) => slot.pods.find(isActive) ?? slot.pods[0] ?? []);
+  const numberAvailable = pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length;
+  return {
+    desiredNumberScheduled: wanted.length,
+    currentNumberScheduled: pods.length,
+    numberMisscheduled: slots.filter((slot) => !slot.wanted && slot.pods.length > 0).length,
+    numberReady: pods.filter(isReady).length,
+    ...withoutZeros({
+      updatedNumberScheduled: pods.filter((pod) => revisionOfPod(pod) === hash).length,
+      numberAvailable,
+      numberUnavailable: wanted.length - numberAvailable,
+    }),
+  };
+}

@@ -1,0 +1,39 @@
+// Back-off for replacing pods that fail at once, such as those that their node rejects.
+// Both rules use only stored timestamps, so a new leader continues the same back-off.
+
+import { workloadLimits } from '../../../cluster/limits/workloads.ts';
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+
+const { rejectionBackoffMsMin, rejectionBackoffMsMax, recreationBackoffMsMax } = workloadLimits;
+
+const createdMs = (object: KubeObject): number => parseTime(object.metadata.creationTimestamp) ?? 0;
+
+function remainingMs(sinceMs: number, delayMs: number, nowWallMs: number): number {
+  return isAhead(sinceMs, nowWallMs) ? 0 : Math.max(0, sinceMs + delayMs - nowWallMs);
+}
+
+/**
+ * How long a ReplicaSet waits before it creates more pods. The wait doubles with each round of pods that has failed
+ * since the newest ready pod was created, and counts from the last round's creation.
+ */
+export function rejectionWaitMs(pods: readonly Pod[], nowWallMs: number): number {
+  const failed = pods.filter((pod) => pod.status?.phase === 'Failed' && !isTerminating(pod));
+  if (failed.length === 0) return 0;
+  const lastSuccessMs = pods.filter(isReady).reduce((latest, pod) => Math.max(latest, createdMs(pod)), 0);
+  const rounds = [...new Set(failed.map(createdMs))].filter((ms) => ms >= lastSuccessMs).sort((a, b) => a - b);
+  const delayMs = Math.min(rejectionBackoffMsMax, rejectionBackoffMsMin * 2 ** (rounds.length - 1));
+  return remainingMs(rounds.at(-1) ?? 0, delayMs, nowWallMs);
+}
+
+/**
+ * How long a StatefulSet or DaemonSet keeps a failed pod before recreating it. Earlier attempts leave nothing to
+ * count, so the wait is the owner's age when the pod was created, which also doubles with each attempt.
+ */
+export function recreationWaitMs(owner: KubeObject, pod: Pod, nowWallMs: number): number {
+  const ownerAgeMs = createdMs(pod) - createdMs(owner);
+  const delayMs = Math.min(recreationBackoffMsMax, Math.max(rejectionBackoffMsMin, ownerAgeMs));
+  return remainingMs(createdMs(pod), delayMs, nowWallMs);
+}

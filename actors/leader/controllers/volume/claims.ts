@@ -1,0 +1,116 @@
+// The life of a claim: Pending, Bound, expanded, Lost, and protected from deletion while a pod uses it.
+
+import { withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import type { Change } from '../../../../cluster/objects/commands.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { hasFinalizer, isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
+import { controllerOf, keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
+import {
+  claimKey, claimNamesOf, claimProtection, isClaimBound, isReservedFor, localVolumeOf, requestedSize, storage,
+  volumeKey, volumeMismatch, volumeSize,
+} from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { noteOf } from '../pod-creation.ts';
+import { keysOfAll, warningOf, writeOne } from '../steps.ts';
+import { bindingOps } from './binding.ts';
+import { affectsMatching, bestVolume, unboundVolumes } from './matching.ts';
+import { provision } from './provisioning.ts';
+
+export const volumeClaimController: ControllerDefinition = {
+  name: 'volume-claims',
+  component: 'persistentvolume-controller',
+  keysOf: affectedClaims,
+  allKeys: (state) => keysOfAll(state, storage.claims),
+  reconcile,
+};
+
+function affectedClaims(state: State, change: Change): readonly string[] {
+  const { resource, namespace } = splitKey(change.key);
+  if (resource === storage.claims) return [change.key];
+  if (resource === resources.pods) {
+    const pod = change.object as Pod;
+    return change.type === 'DELETED' || isTerminating(pod) ? claimNamesOf(pod).map((one) => claimKey(namespace, one)) : [];
+  }
+  const keys: string[] = [];
+  if (resource === storage.volumes) {
+    for (const volume of [change.object, change.previous] as (PersistentVolume | null)[]) {
+      const reference = volume?.spec.claimRef;
+      if (reference !== undefined) keys.push(claimKey(reference.namespace, reference.name ?? ''));
+    }
+  }
+  if (!affectsMatching(change)) return keys;
+  const unbound = list<PersistentVolumeClaim>(state, storage.claims).filter((claim) => !isClaimBound(claim));
+  return [...keys, ...unbound.map((claim) => keyOf(storage.claims, claim))];
+}
+
+function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+  const claim = get<PersistentVolumeClaim>(state, key as ObjectKey);
+  if (claim === null) return nothing;
+  if (isDeleting(claim)) {
+    return isInUse(state, claim) ? nothing : writeOne(withoutFinalizer(storage.claims, claim, claimProtection));
+  }
+  if (!hasFinalizer(claim, claimProtection)) {
+    return writeOne(updateOp(storage.claims, claim, withFinalizer(claim, claimProtection)));
+  }
+  if (claim.spec.volumeName) return syncBinding(claim, get(state, volumeKey(claim.spec.volumeName)), context);
+  return bestVolume(state, claim, unboundVolumes(state)) === null ? provision(state, claim, context) : nothing;
+}
+
+/** Unscheduled pods don't count, because the scheduler won't place a pod whose claim is being deleted. */
+function isInUse(state: State, claim: PersistentVolumeClaim): boolean {
+  return list<Pod>(state, resources.pods, claim.metadata.namespace).some((pod) => {
+    if (!pod.spec.nodeName || !claimNamesOf(pod).includes(claim.metadata.name)) return false;
+    // A stopped pod that is deleted in the foreground waits for the claims it owns, so they must not wait for it.
+    const hasStopped = isTerminating(pod) && pod.metadata.deletionGracePeriodSeconds === 0;
+    return !(hasStopped && controllerOf(claim)?.uid === pod.metadata.uid);
+  });
+}
+
+/** For a claim that names its volume, whether a user or the binder chose it. */
+function syncBinding(
+  claim: PersistentVolumeClaim, volume: PersistentVolume | null, { nowWallMs }: ReconcileContext,
+): Reconciliation {
+  const wasBound = claim.status?.phase === 'Bound' || claim.status?.phase === 'Lost';
+  const fail = (reason: string, why: string): Reconciliation => {
+    const note = warningOf(claim, reason, why);
+    if (!isClaimBound(claim)) return { steps: [], notes: [note] };
+    return writeOne(updateOp(storage.claims, claim, { ...claim, status: { phase: 'Lost' } }), note);
+  };
+  const name = claim.spec.volumeName;
+  if (volume === null) {
+    return wasBound
+      ? fail('ClaimLost', 'Bound claim has lost its PersistentVolume. Data on the volume is lost!')
+      : fail('FailedBinding', `volume "${name}" not found`);
+  }
+  if (volume.spec.claimRef !== undefined && !isReservedFor(volume, claim)) {
+    return fail(wasBound ? 'ClaimMisbound' : 'FailedBinding', `volume "${name}" already bound to a different claim.`);
+  }
+  const mismatch = wasBound ? null : volumeMismatch(volume, claim);
+  if (mismatch !== null) return fail('VolumeMismatch', `Cannot bind to requested volume "${name}": ${mismatch}`);
+  const ops = bindingOps(volume, claim, nowWallMs);
+  return ops.length > 0 ? { steps: [{ ops }] } : expand(claim, volume);
+}
+
+/** A local volume is a directory, so expanding it only changes the recorded size. */
+function expand(claim: PersistentVolumeClaim, volume: PersistentVolume): Reconciliation {
+  const size = requestedSize(claim);
+  if ((compareQuantities(size, volumeSize(volume)) ?? 0) <= 0) return nothing;
+  if (localVolumeOf(volume) === null) {
+    const message = 'waiting for an external controller to expand this PVC';
+    return { steps: [], notes: [noteOf(claim, 'ExternalExpanding', message)] };
+  }
+  const ops = [
+    updateOp(storage.volumes, volume, withAt(volume, 'spec.capacity.storage', size)),
+    updateOp(storage.claims, claim, withAt(claim, 'status.capacity.storage', size)),
+  ];
+  return { steps: [{ ops, notes: [noteOf(claim, 'VolumeResizeSuccessful', `Resized the volume to ${size}`)] }] };
+}

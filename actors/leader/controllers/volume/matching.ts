@@ -1,0 +1,85 @@
+// Binds waiting claims to existing volumes. One key serves all claims, so that they don't race for the same volume.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
+import type { Change } from '../../../../cluster/objects/commands.ts';
+import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
+import { matchesNodeSelector } from '../../../../cluster/objects/node-affinity.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
+import {
+  classKey, classNameOf, isReservedFor, selectedNodeAnnotation, storage, volumeFits, volumeSize,
+} from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { ControllerDefinition, Step } from '../controller.ts';
+import { bindingOps } from './binding.ts';
+
+const matchingKey = 'volumes/matching';
+
+export const volumeMatchingController: ControllerDefinition = {
+  name: 'volume-matching',
+  component: 'persistentvolume-controller',
+  keysOf: (_, change) => affectsMatching(change) || isWaitingClaim(change) ? [matchingKey] : [],
+  allKeys: () => [matchingKey],
+  reconcile(state, _, { nowWallMs }) {
+    let free = unboundVolumes(state);
+    const steps: Step[] = [];
+    for (const claim of waitingClaims(state)) {
+      if (free.length === 0 || steps.length === workloadLimits.writesPerRoundMax) break;
+      const volume = bestVolume(state, claim, free);
+      if (volume === null) continue;
+      free = free.filter((other) => other !== volume);
+      steps.push({ ops: bindingOps(volume, claim, nowWallMs) });
+    }
+    return { steps };
+  },
+};
+
+const isUnbound = (volume: PersistentVolume): boolean => volume.status?.phase !== 'Bound';
+
+const isWaiting = (claim: PersistentVolumeClaim): boolean => !claim.spec.volumeName && !isDeleting(claim);
+
+const isWaitingClaim = ({ key, object }: Change): boolean =>
+  splitKey(key).resource === storage.claims && isWaiting(object as PersistentVolumeClaim);
+
+/** Whether the change may alter which volumes a waiting claim can get. */
+export function affectsMatching({ type, key, object, previous }: Change): boolean {
+  switch (splitKey(key).resource) {
+    case storage.classes: return true;
+    case storage.volumes: return [object, previous ?? object].some((one) => isUnbound(one as PersistentVolume));
+    case resources.nodes: return type !== 'MODIFIED' || !sameContent(object.metadata.labels, previous?.metadata.labels);
+    default: return false;
+  }
+}
+
+export const unboundVolumes = (state: State): readonly PersistentVolume[] =>
+  list<PersistentVolume>(state, storage.volumes).filter(isUnbound);
+
+export const waitingClaims = (state: State): readonly PersistentVolumeClaim[] =>
+  list<PersistentVolumeClaim>(state, storage.claims).filter(isWaiting);
+
+export function selectedNode(state: State, claim: PersistentVolumeClaim): Node | null {
+  const name = claim.metadata.annotations?.[selectedNodeAnnotation];
+  return name === undefined ? null : get<Node>(state, objectKey(resources.nodes, '', name));
+}
+
+/** The volume reserved for the claim, or else the smallest that fits, among those with the fewest access modes. */
+export function bestVolume(
+  state: State, claim: PersistentVolumeClaim, volumes: readonly PersistentVolume[],
+): PersistentVolume | null {
+  const reserved = volumes.find((volume) => isReservedFor(volume, claim) && volumeFits(volume, claim));
+  if (reserved !== undefined) return reserved;
+  const node = selectedNode(state, claim);
+  const mode = get<StorageClass>(state, classKey(classNameOf(claim)))?.volumeBindingMode;
+  if (mode === 'WaitForFirstConsumer' && node === null) return null;
+  const modeCount = (volume: PersistentVolume): number => volume.spec.accessModes?.length ?? 0;
+  const [best = null] = volumes
+    .filter((volume) => volume.spec.claimRef === undefined && volumeFits(volume, claim))
+    .filter((volume) => node === null || matchesNodeSelector(volume.spec.nodeAffinity?.required, node))
+    .sort((a, b) => modeCount(a) - modeCount(b) || (compareQuantities(volumeSize(a), volumeSize(b)) ?? 0));
+  return best;
+}

@@ -1,0 +1,114 @@
+// Gets a new volume for a claim that no existing volume fits. For the built-in provisioner the leader only writes
+// the PersistentVolume; the node creates the directory when a pod first mounts it.
+
+import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
+import {
+  classKey, classNameOf, localDataFinalizer, localProvisioner, noProvisioner, requestedSize, selectedNodeAnnotation,
+  storage, volumeProtection,
+} from '../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/storage.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { nothing } from '../controller.ts';
+import type { Note, ReconcileContext, Reconciliation } from '../controller.ts';
+import { noteOf } from '../pod-creation.ts';
+import { warningOf, writeOne } from '../steps.ts';
+import { annotated, boundClaim, boundVolume } from './binding.ts';
+import { selectedNode } from './matching.ts';
+
+export const provisionedByAnnotation = 'pv.kubernetes.io/provisioned-by';
+
+const report = (note: Note): Reconciliation => ({ steps: [], notes: [note] });
+
+export function provision(state: State, claim: PersistentVolumeClaim, context: ReconcileContext): Reconciliation {
+  const className = classNameOf(claim);
+  if (className === '') return assignDefaultClass(state, claim);
+  const fail = (why: string): Reconciliation => report(warningOf(claim, 'ProvisioningFailed', why));
+  const storageClass = get<StorageClass>(state, classKey(className));
+  if (storageClass === null) return fail(`storageclass.storage.k8s.io "${className}" not found`);
+
+  const { provisioner, volumeBindingMode } = storageClass;
+  const node = selectedNode(state, claim);
+  const { [selectedNodeAnnotation]: selected, ...annotations } = claim.metadata.annotations ?? {};
+  if (selected !== undefined && (node === null || provisioner === noProvisioner)) {
+    // The node or its volume is gone. Dropping the annotation makes the scheduler choose again.
+    return writeOne(updateOp(storage.claims, claim, { ...claim, metadata: { ...claim.metadata, annotations } }));
+  }
+  const unsupported = provisioner === localProvisioner ? unsupportedFeature(claim, storageClass) : null;
+  if (unsupported !== null) {
+    return fail(`${localProvisioner} does not support ${unsupported}; remove it or use another StorageClass`);
+  }
+  if (node === null && volumeBindingMode === 'WaitForFirstConsumer') {
+    return report(noteOf(claim, 'WaitForFirstConsumer', 'waiting for first consumer to be created before binding'));
+  }
+  if (provisioner === noProvisioner) return fail(`no volume of class "${className}" fits; create a PersistentVolume`);
+  if (provisioner !== localProvisioner) return delegate(claim, provisioner);
+  if (node === null) return fail(`${localProvisioner} needs a class with volumeBindingMode: WaitForFirstConsumer`);
+
+  const volume = newLocalVolume(claim, storageClass, node.metadata.name, context);
+  const bound = boundClaim(withProvisioner(claim, provisioner), volume);
+  return {
+    steps: [{
+      ops: [createOp(storage.volumes, volume), updateOp(storage.claims, claim, bound)],
+      notes: [noteOf(claim, 'ProvisioningSucceeded', `Successfully provisioned volume ${volume.metadata.name}`)],
+    }],
+  };
+}
+
+/** A claim created while there was no default class gets one later. An empty class name opts out. */
+function assignDefaultClass(state: State, claim: PersistentVolumeClaim): Reconciliation {
+  const name = claim.spec.storageClassName === undefined ? defaultStorageClass(state)?.metadata.name : undefined;
+  if (name !== undefined) return writeOne(updateOp(storage.claims, claim, withAt(claim, 'spec.storageClassName', name)));
+  const message = 'no persistent volumes available for this claim and no storage class is set';
+  return report(noteOf(claim, 'FailedBinding', message));
+}
+
+function unsupportedFeature({ spec }: PersistentVolumeClaim, storageClass: StorageClass): string | null {
+  if (spec.volumeMode === 'Block') return 'volumeMode: Block';
+  if (spec.selector !== undefined) return 'spec.selector';
+  if (spec.dataSourceRef !== undefined) return 'spec.dataSource';
+  if (spec.volumeAttributesClassName) return 'spec.volumeAttributesClassName';
+  if (Object.keys(storageClass.parameters ?? {}).length > 0) return 'the StorageClass field parameters';
+  return (storageClass.mountOptions ?? []).length > 0 ? 'the StorageClass field mountOptions' : null;
+}
+
+const withProvisioner = (claim: PersistentVolumeClaim, provisioner: string): PersistentVolumeClaim =>
+  annotated(claim, {
+    'volume.beta.kubernetes.io/storage-provisioner': provisioner,
+    'volume.kubernetes.io/storage-provisioner': provisioner,
+  });
+
+/** An external provisioner watches for claims that are annotated with its name. */
+function delegate(claim: PersistentVolumeClaim, provisioner: string): Reconciliation {
+  const next = withProvisioner(claim, provisioner);
+  if (sameContent(next, claim)) return nothing;
+  const message = `Waiting for the external provisioner '${provisioner}' to create a volume. Check that it is running.`;
+  return writeOne(updateOp(storage.claims, claim, next), noteOf(claim, 'ExternalProvisioning', message));
+}
+
+function newLocalVolume(
+  claim: PersistentVolumeClaim, storageClass: StorageClass, node: string, { newUid, nowWallMs }: ReconcileContext,
+): PersistentVolume {
+  const name = `pvc-${claim.metadata.uid}`;
+  const metadata = {
+    name,
+    annotations: { [provisionedByAnnotation]: localProvisioner },
+    finalizers: [volumeProtection, localDataFinalizer],
+  };
+  const spec: PersistentVolume['spec'] = {
+    accessModes: claim.spec.accessModes ?? [],
+    capacity: { storage: requestedSize(claim) },
+    csi: { driver: localProvisioner, volumeHandle: name, volumeAttributes: { node } },
+    nodeAffinity: {
+      required: { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] }] },
+    },
+    persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? 'Delete',
+    storageClassName: storageClass.metadata.name,
+    volumeMode: 'Filesystem',
+  };
+  const volume = newborn({ apiVersion: 'v1', kind: 'PersistentVolume', metadata, spec }, { uid: newUid(), nowWallMs });
+  return boundVolume(volume, claim, nowWallMs);
+}
