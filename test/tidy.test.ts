@@ -27,7 +27,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 
 /** Packages without a door to the world, by folder of the core. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
-  cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js'],
+  cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', '@scure/base', 'micro-rsa-dsa-dh', 'asn1js',
+    ...['csr', 'ecc', 'pkcs8', 'rsa', 'schema', 'x509'].map((name) => `@peculiar/asn1-${name}`)],
   actors: ['xstate', 'yaml', '@noble/hashes'],
 };
 

@@ -10,4 +10,8 @@ export const certificateLimits = {
   signingRequestPendingMs: 24 * 3_600_000,
   /** … this often. */
   signingRequestsLookMs: 600_000,
+  /** Bytes of a signing request, which bounds the time to parse it. Hundreds of names fit. */
+  signingRequestBytesMax: 16 * 1024,
+  /** How long a certificate authority is valid: ten years. */
+  authorityLifetimeMs: 3_650 * 24 * 3_600_000,
 } as const;

@@ -1,9 +1,12 @@
-// ASN.1 in its distinguished encoding: as much of it as certificates are made of.
-//
-// What always holds: reading never leaves the bytes it was given, takes time linear in them and recurses
-// nowhere; what is not well formed is null. Source: ITU-T X.690.
+// Deprecated: low-level DER functions, kept on top of asn1js for programs that import them. Shoal uses x509.ts.
 
-import { utf8ToBytes } from '@noble/hashes/utils.js';
+import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { bytesToNumberBE } from '@noble/curves/utils.js';
+import { ecdsaWithSHA256 } from '@peculiar/asn1-ecc';
+import { OctetString } from '@peculiar/asn1-schema';
+import { Extension, Time } from '@peculiar/asn1-x509';
+import * as asn1 from 'asn1js';
+import { toDer } from './x509.ts';
 
 /** One value: its tag, where it starts, and where its content lies in `bytes`. */
 export interface Element {
@@ -19,32 +22,29 @@ export const tags = {
   teletex: 0x14, ia5: 0x16, utcTime: 0x17, generalTime: 0x18, bmp: 0x1e, sequence: 0x30, set: 0x31,
 } as const;
 
-/** Values in one sequence; certificates hold a few dozen. */
 const childrenMax = 4_096;
 
-function readAt(bytes: Uint8Array, start: number, end: number): Element | null {
-  const tag = bytes[start], first = bytes[start + 1];
-  if (tag === undefined || first === undefined || start + 2 > end || (tag & 0x1f) === 0x1f) return null;
-  let from = start + 2, length = first;
-  if (first >= 0x80) {
-    const size = first & 0x7f;
-    if (size === 0 || size > 4 || from + size > end) return null;
-    length = 0;
-    for (let i = 0; i < size; i += 1) length = length * 256 + (bytes[from + i] ?? 0);
-    from += size;
-    // The shortest form only.
-    if (length < 0x80 || length < 256 ** (size - 1)) return null;
+function decode(bytes: Uint8Array): asn1.BaseBlock | null {
+  try {
+    const { offset, result } = asn1.fromBER(bytes);
+    return offset < 0 ? null : result;
+  } catch {
+    return null;
   }
-  return from + length > end ? null : { bytes, tag, start, from, to: from + length };
 }
 
-/** The one value that these bytes are, whole. */
+function readAt(bytes: Uint8Array, start: number, end: number): Element | null {
+  const block = decode(bytes.subarray(start, end));
+  if (block === null || block.lenBlock.isIndefiniteForm) return null;
+  const from = start + block.idBlock.blockLength + block.lenBlock.blockLength;
+  return { bytes, tag: bytes[start] ?? 0, start, from, to: from + block.lenBlock.length };
+}
+
 export function readDer(bytes: Uint8Array): Element | null {
   const element = readAt(bytes, 0, bytes.length);
   return element?.to === bytes.length ? element : null;
 }
 
-/** The values inside; null where it is not made of values. */
 export function childrenOf({ bytes, from, to }: Element): readonly Element[] | null {
   const children: Element[] = [];
   for (let at = from; at < to;) {
@@ -56,127 +56,35 @@ export function childrenOf({ bytes, from, to }: Element): readonly Element[] | n
   return children;
 }
 
-/** The values inside a sequence; null for anything else. */
 export const sequenceIn = (element: Element | null | undefined): readonly Element[] | null =>
   (element?.tag === tags.sequence ? childrenOf(element) : null);
-
 export const contentOf = ({ bytes, from, to }: Element): Uint8Array => bytes.subarray(from, to);
-/** With its tag and length. */
 export const wholeOf = ({ bytes, start, to }: Element): Uint8Array => bytes.subarray(start, to);
 
-/** `1.2.840.113549`; null where it is none. */
-export function oidOf(element: Element | undefined): string | null {
-  if (element?.tag !== tags.oid || element.to === element.from || element.to - element.from > 64) return null;
-  const numbers: number[] = [];
-  let value = 0;
-  for (const byte of contentOf(element)) {
-    value = value * 128 + (byte & 0x7f);
-    if (value > Number.MAX_SAFE_INTEGER / 128) return null;
-    if ((byte & 0x80) !== 0) continue;
-    numbers.push(value);
-    value = 0;
-  }
-  const [head = 0, ...rest] = numbers, first = Math.min(2, Math.floor(head / 40));
-  return [first, head - first * 40, ...rest].join('.');
+function valueOf<T>(element: Element | undefined, type: abstract new (...args: never[]) => T): T | null {
+  const block = element === undefined ? null : decode(wholeOf(element));
+  return block instanceof type ? block : null;
 }
 
-/** The bytes of a bit string that has no odd bits. */
-export function bitsOf(element: Element | undefined): Uint8Array | null {
-  if (element?.tag !== tags.bits) return null;
-  const content = contentOf(element);
-  return content[0] === 0 ? content.subarray(1) : null;
-}
+export const oidOf = (element: Element | undefined): string | null =>
+  valueOf(element, asn1.ObjectIdentifier)?.getValue() ?? null;
+export const textOf = (element: Element): string | null => valueOf(element, asn1.BaseStringBlock)?.getValue() ?? null;
+export const timeOf = (element: Element | undefined): number | null =>
+  valueOf(element, asn1.UTCTime)?.toDate().getTime() ?? null;
+export const bitsOf = (element: Element | undefined): Uint8Array | null =>
+  (element?.tag === tags.bits && contentOf(element)[0] === 0 ? contentOf(element).subarray(1) : null);
 
-/** A text in whatever alphabet it is written. */
-export function textOf(element: Element): string | null {
-  const content = contentOf(element);
-  switch (element.tag) {
-    case tags.utf8: case tags.printable: case tags.ia5: case tags.teletex:
-      try {
-        return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(content);
-      } catch {
-        return null;
-      }
-    case tags.bmp: {
-      if (content.length % 2 !== 0) return null;
-      let text = '';
-      for (let at = 0; at < content.length; at += 2) {
-        text += String.fromCharCode((content[at] ?? 0) * 256 + (content[at + 1] ?? 0));
-      }
-      return text;
-    }
-    default: return null;
-  }
-}
+const encode = (block: asn1.BaseBlock): Uint8Array => new Uint8Array(block.toBER());
 
-/** Milliseconds since 1970. */
-export function timeOf(element: Element | undefined): number | null {
-  if (element === undefined) return null;
-  const digits = new TextDecoder().decode(contentOf(element));
-  const general = element.tag === tags.generalTime;
-  if (!general && element.tag !== tags.utcTime) return null;
-  const form = general ? /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/
-    : /^(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/;
-  const parts = form.exec(digits)?.slice(1).map(Number);
-  if (parts === undefined) return null;
-  const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = parts;
-  const whole = general ? year : year < 50 ? 2000 + year : 1900 + year;
-  return Date.UTC(whole, month - 1, day, hour, minute, second);
-}
-
-// ── writing ──────────────────────────────────────────────────────────────────────────────────────────────
-
-export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const length = parts.reduce((sum, part) => sum + part.length, 0), size: number[] = [];
-  if (length < 0x80) size.push(length);
-  else {
-    for (let left = length; left > 0; left = Math.floor(left / 256)) size.unshift(left & 0xff);
-    size.unshift(0x80 | size.length);
-  }
-  const out = new Uint8Array(1 + size.length + length);
-  out.set([tag, ...size]);
-  let at = 1 + size.length;
-  for (const part of parts) {
-    out.set(part, at);
-    at += part.length;
-  }
-  return out;
-}
-
+export const der = (tag: number, ...parts: readonly Uint8Array[]): Uint8Array =>
+  encode(new asn1.OctetString({ valueHex: concatBytes(...parts) })).with(0, tag);
 export const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(tags.sequence, ...parts);
-
-export function oid(text: string): Uint8Array {
-  const [first = 0, second = 0, ...rest] = text.split('.').map(Number), bytes: number[] = [];
-  for (const number of [first * 40 + second, ...rest]) {
-    const groups = [number & 0x7f];
-    for (let left = Math.floor(number / 128); left > 0; left = Math.floor(left / 128)) {
-      groups.unshift(0x80 | left & 0x7f);
-    }
-    bytes.push(...groups);
-  }
-  return der(tags.oid, Uint8Array.from(bytes));
-}
-
-/** A positive integer, big-endian. */
-export function integer(bytes: Uint8Array): Uint8Array {
-  let from = 0;
-  while (from < bytes.length - 1 && bytes[from] === 0) from += 1;
-  const digits = bytes.subarray(from);
-  return (digits[0] ?? 0) >= 0x80 ? der(tags.integer, Uint8Array.of(0), digits) : der(tags.integer, digits);
-}
-
-export const bits = (bytes: Uint8Array, unused = 0): Uint8Array =>
-  der(tags.bits, Uint8Array.of(unused), bytes);
-
-/** Whole seconds; years that two digits can't tell are written with four. Source: RFC 5280, 4.1.2.5. */
-export function time(ms: number): Uint8Array {
-  const digits = new Date(Math.floor(ms / 1000) * 1000).toISOString().replace(/[-:T]|\.000/g, '');
-  const year = Number(digits.slice(0, 4));
-  return year >= 1950 && year < 2050 ? der(tags.utcTime, utf8ToBytes(digits.slice(2)))
-    : der(tags.generalTime, utf8ToBytes(digits));
-}
-
-/** In the smallest alphabet that has it. */
-export function text(value: string): Uint8Array {
-  return der(/^[A-Za-z0-9 '()+,\-./:=?]*$/.test(value) ? tags.printable : tags.utf8, utf8ToBytes(value));
-}
+export const oid = (value: string): Uint8Array => encode(new asn1.ObjectIdentifier({ value }));
+export const integer = (bytes: Uint8Array): Uint8Array => encode(asn1.Integer.fromBigInt(bytesToNumberBE(bytes)));
+export const bits = (bytes: Uint8Array, unused = 0): Uint8Array => der(tags.bits, Uint8Array.of(unused), bytes);
+export const time = (ms: number): Uint8Array => toDer(new Time(new Date(ms)));
+export const ecdsaWithSha256 = toDer(ecdsaWithSHA256);
+export const extension = (extnID: string, critical: boolean, value: Uint8Array): Uint8Array =>
+  toDer(new Extension({ extnID, critical, extnValue: new OctetString(value) }));
+export const text = (value: string): Uint8Array =>
+  der(/^[A-Za-z0-9 '()+,\-./:=?]*$/.test(value) ? tags.printable : tags.utf8, utf8ToBytes(value));

@@ -3,10 +3,16 @@
 // What always holds: of a request nothing is known before its own key has signed for it.
 // Source: RFC 2986; RFC 5280 (names, extensions); Kubernetes, pkg/apis/certificates/helpers.go (ParseCSR).
 
-import { childrenOf, contentOf, oidOf, readDer, sequenceIn, tags, textOf, wholeOf } from './der.ts';
-import type { Element } from './der.ts';
+import { equalBytes } from '@noble/curves/utils.js';
+import { CertificationRequest } from '@peculiar/asn1-csr';
+import type { CertificationRequestInfo } from '@peculiar/asn1-csr';
+import { AsnConvert } from '@peculiar/asn1-schema';
+import { AsnIpConverter, Extensions, id_ce_subjectAltName, SubjectAlternativeName } from '@peculiar/asn1-x509';
+import type { OctetString } from 'asn1js';
+import { certificateLimits } from '../../limits/certificates.ts';
 import { firstBlock } from './pem.ts';
-import { signatureProblem } from './signature.ts';
+import { signatureError } from './signature.ts';
+import { commonNameOid, organizationOid, toDer } from './x509.ts';
 
 export interface CertificateRequest {
   /** Values by the attribute's OID, in their order. */
@@ -22,8 +28,8 @@ export interface CertificateRequest {
   readonly ips: readonly Uint8Array[];
 }
 
-export const commonNameOid = '2.5.4.3', organizationOid = '2.5.4.10';
-const extensionRequestOid = '1.2.840.113549.1.9.14', alternativeNamesOid = '2.5.29.17';
+export { commonNameOid, organizationOid };
+const extensionRequestOid = '1.2.840.113549.1.9.14';
 
 const malformed = 'asn1: structure error: malformed certificate request';
 
@@ -31,81 +37,54 @@ const malformed = 'asn1: structure error: malformed certificate request';
 export function parseRequest(pem: string): CertificateRequest | string {
   const block = firstBlock(pem);
   if (block?.type !== 'CERTIFICATE REQUEST') return 'PEM block type must be CERTIFICATE REQUEST';
-  const whole = readDer(block.bytes), [info, algorithm, signature, ...more] = sequenceIn(whole) ?? [];
-  if (info === undefined || algorithm === undefined || signature === undefined || more.length > 0) {
+  const { signingRequestBytesMax } = certificateLimits;
+  if (block.bytes.length > signingRequestBytesMax) return `the request is larger than ${signingRequestBytesMax} bytes`;
+  try {
+    return decode(block.bytes);
+  } catch {
     return malformed;
   }
-  const [version, name, publicKey, attributes] = sequenceIn(info) ?? [];
-  if (version?.tag !== tags.integer || name === undefined || publicKey === undefined) return malformed;
-  const subject = nameIn(name), names = namesIn(attributes);
+}
+
+/** Throws if the bytes don't match the schema. */
+function decode(bytes: Uint8Array): CertificateRequest | string {
+  const request = AsnConvert.parse(bytes, CertificationRequest), info = request.certificationRequestInfo;
+  // The parser accepts any BER. Insist on DER, so that other software can't read the request differently.
+  if (!equalBytes(toDer(request), bytes)) return malformed;
+  const subject = subjectIn(info), names = namesIn(info);
   if (subject === null || names === null) return malformed;
-  const unproved = signatureProblem(wholeOf(info), algorithm, signature, publicKey);
-  if (unproved !== null) return unproved;
-  return {
+  const error = signatureError({
+    content: toDer(info), algorithm: request.signatureAlgorithm.algorithm,
+    signature: new Uint8Array(request.signature), key: info.subjectPKInfo,
+  });
+  return error ?? {
     subject, commonName: subject.get(commonNameOid)?.at(-1) ?? '',
-    organizations: subject.get(organizationOid) ?? [], publicKey: wholeOf(publicKey), ...names,
+    organizations: subject.get(organizationOid) ?? [], publicKey: toDer(info.subjectPKInfo), ...names,
   };
 }
 
-function nameIn(element: Element): ReadonlyMap<string, readonly string[]> | null {
-  const parts = sequenceIn(element), name = new Map<string, string[]>();
-  if (parts === null) return null;
-  for (const part of parts) {
-    const pairs = part.tag === tags.set ? childrenOf(part) : null;
-    if (pairs === null) return null;
-    for (const pair of pairs) {
-      const [type, value, ...more] = sequenceIn(pair) ?? [], key = oidOf(type);
-      const text = value === undefined ? null : textOf(value);
-      if (key === null || text === null || more.length > 0) return null;
-      name.set(key, [...name.get(key) ?? [], text]);
-    }
+function subjectIn({ subject }: CertificationRequestInfo): ReadonlyMap<string, readonly string[]> | null {
+  const values = new Map<string, string[]>();
+  for (const { type, value } of Array.from(subject).flat()) {
+    if (value.anyValue !== undefined) return null;
+    values.set(type, [...values.get(type) ?? [], value.toString()]);
   }
-  return name;
+  return values;
 }
 
 type Names = Pick<CertificateRequest, 'dnsNames' | 'emails' | 'uris' | 'ips'>;
 
-const noNames: Names = { dnsNames: [], emails: [], uris: [], ips: [] };
-
-function namesIn(attributes: Element | undefined): Names | null {
-  if (attributes === undefined) return noNames;
-  const all = attributes.tag === 0xa0 ? childrenOf(attributes) : null;
-  if (all === null) return null;
-  for (const attribute of all) {
-    const [type, values] = sequenceIn(attribute) ?? [];
-    if (type === undefined || values?.tag !== tags.set) return null;
-    if (oidOf(type) !== extensionRequestOid) continue;
-    const [extensions] = childrenOf(values) ?? [], found = alternativeNames(sequenceIn(extensions));
-    if (found !== undefined) return found;
-  }
-  return noNames;
-}
-
-/** Undefined: none are asked for. Null: what is asked for can't be read. */
-function alternativeNames(extensions: readonly Element[] | null): Names | null | undefined {
-  for (const extension of extensions ?? []) {
-    const parts = sequenceIn(extension) ?? [], value = parts.at(-1);
-    if (oidOf(parts[0]) !== alternativeNamesOid) continue;
-    const names = value?.tag === tags.octets ? sequenceIn(readDer(contentOf(value))) : null;
-    return names === null ? null : sorted(names);
-  }
-  return extensions === null ? null : undefined;
-}
-
-function sorted(names: readonly Element[]): Names | null {
-  const dnsNames: string[] = [], emails: string[] = [], uris: string[] = [], ips: Uint8Array[] = [];
-  for (const name of names) {
-    const bytes = contentOf(name);
-    if (name.tag === 0x87) {
-      if (bytes.length !== 4 && bytes.length !== 16) return null;
-      ips.push(bytes);
-      continue;
-    }
-    const list = name.tag === 0x81 ? emails : name.tag === 0x82 ? dnsNames : name.tag === 0x86 ? uris : null;
-    // Names of other kinds are not carried over into a certificate.
-    if (list === null) continue;
-    if (bytes.some((byte) => byte >= 0x80)) return null;
-    list.push(new TextDecoder().decode(bytes));
-  }
-  return { dnsNames, emails, uris, ips };
+/** Names of other kinds are not carried over into a certificate. */
+function namesIn({ attributes }: CertificationRequestInfo): Names | null {
+  const requested = attributes.find(({ type }) => type === extensionRequestOid)?.values[0];
+  const extension = requested && AsnConvert.parse(requested, Extensions).find((e) => e.extnID === id_ce_subjectAltName);
+  const all = extension ? Array.from(AsnConvert.parse(extension.extnValue.buffer, SubjectAlternativeName)) : [];
+  const dnsNames = all.flatMap((name) => name.dNSName ?? []);
+  const emails = all.flatMap((name) => name.rfc822Name ?? []);
+  const uris = all.flatMap((name) => name.uniformResourceIdentifier ?? []);
+  const ips = all.flatMap((name) => name.iPAddress ?? [])
+    .map((ip) => new Uint8Array((AsnIpConverter.toASN(ip) as OctetString).getValue()));
+  const isValid = [...dnsNames, ...emails, ...uris].every((name) => /^\p{ASCII}*$/u.test(name))
+    && ips.every(({ length }) => length === 4 || length === 16);
+  return isValid ? { dnsNames, emails, uris, ips } : null;
 }

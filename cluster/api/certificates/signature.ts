@@ -1,104 +1,101 @@
-// Whether a public key has signed something, for the kinds of keys that certificates are asked for with:
-// ECDSA, RSA (PKCS #1 v1.5), Ed25519.
-//
-// What always holds: nothing throws for what a client sends, and no key costs more than a few milliseconds.
-// Source: RFC 3279, 5480, 5758, 8410; RFC 8017, section 8.2.2.
+// Verifies the signature of a certificate request: ECDSA, RSA (PKCS #1 v1.5) or Ed25519.
+// No input throws, and no key costs more than a few milliseconds.
 
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
+import { bitLen, bytesToNumberBE } from '@noble/curves/utils.js';
 import { sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
-import { bytesToHex } from '@noble/hashes/utils.js';
-import { bitsOf, contentOf, oidOf, readDer, sequenceIn, tags } from './der.ts';
+import * as ecc from '@peculiar/asn1-ecc';
+import * as rsa from '@peculiar/asn1-rsa';
+import { AsnConvert } from '@peculiar/asn1-schema';
+import { SubjectPublicKeyInfo } from '@peculiar/asn1-x509';
+import { PKCS1_SHA256, PKCS1_SHA384, PKCS1_SHA512 } from 'micro-rsa-dsa-dh/rsa.js';
+import type { IPKCS } from 'micro-rsa-dsa-dh/rsa.js';
+import { bitsOf, oidOf, sequenceIn, wholeOf } from './der.ts';
 import type { Element } from './der.ts';
 
-type Hash = (bytes: Uint8Array) => Uint8Array;
-interface Algorithm { readonly key: 'ecdsa' | 'rsa' | 'ed25519'; readonly hash: Hash; readonly info: string }
+export interface Signed {
+  readonly content: Uint8Array;
+  /** The OID of the signature algorithm. */
+  readonly algorithm: string;
+  readonly signature: Uint8Array;
+  readonly key: SubjectPublicKeyInfo;
+}
 
-/** `info`: what stands before the hash in an RSA signature (DigestInfo). */
-const algorithms: Readonly<Record<string, Algorithm>> = {
-  '1.2.840.10045.4.3.2': { key: 'ecdsa', hash: sha256, info: '' },
-  '1.2.840.10045.4.3.3': { key: 'ecdsa', hash: sha384, info: '' },
-  '1.2.840.10045.4.3.4': { key: 'ecdsa', hash: sha512, info: '' },
-  '1.2.840.113549.1.1.11': { key: 'rsa', hash: sha256, info: '3031300d060960864801650304020105000420' },
-  '1.2.840.113549.1.1.12': { key: 'rsa', hash: sha384, info: '3041300d060960864801650304020205000430' },
-  '1.2.840.113549.1.1.13': { key: 'rsa', hash: sha512, info: '3051300d060960864801650304020305000440' },
-  '1.3.101.112': { key: 'ed25519', hash: sha512, info: '' },
-};
-
-const curves = { '1.2.840.10045.3.1.7': p256, '1.3.132.0.34': p384, '1.3.132.0.35': p521 } as const;
-const keyKinds = {
-  '1.2.840.10045.2.1': 'ecdsa', '1.2.840.113549.1.1.1': 'rsa', '1.3.101.112': 'ed25519',
-} as const;
-
-/** Null where `signature` is the key's own of `signed`; else why not, in the words of Go. */
-export function signatureProblem(
-  signed: Uint8Array, algorithmId: Element, signature: Element, publicKey: Element,
-): string | null {
-  const [name] = sequenceIn(algorithmId) ?? [], used = known(algorithms, oidOf(name));
-  if (used === null) return 'x509: cannot verify signature: algorithm unimplemented';
-  const [kindId, point] = sequenceIn(publicKey) ?? [], [keyName, parameter] = sequenceIn(kindId) ?? [];
-  const key = bitsOf(point), value = bitsOf(signature), kind = known(keyKinds, oidOf(keyName));
-  if (key === null || value === null || kind === null) return 'x509: unsupported elliptic curve or key';
-  if (kind !== used.key) {
+/** Null if the signature is valid; otherwise the error, in Go's wording. */
+export function signatureError(signed: Signed): string | null {
+  const scheme = schemes.get(signed.algorithm);
+  if (scheme === undefined) return 'x509: cannot verify signature: algorithm unimplemented';
+  if (signed.key.algorithm.algorithm !== scheme.keyType) {
     return 'x509: signature algorithm specifies another kind of key than that of the request';
   }
-  switch (kind) {
-    case 'ecdsa': return ecdsaProblem(used.hash(signed), value, key, oidOf(parameter));
-    case 'rsa': return rsaProblem(`${used.info}${bytesToHex(used.hash(signed))}`, value, key);
-    case 'ed25519':
-      return holds(() => ed25519.verify(value, signed, key)) ? null : 'x509: Ed25519 verification failure';
-  }
-}
-
-function known<T>(table: Readonly<Record<string, T>>, name: string | null): T | null {
-  return name !== null && Object.hasOwn(table, name) ? table[name] ?? null : null;
-}
-
-/** Points that are on no curve, and numbers out of range, are a no. */
-function holds(verify: () => boolean): boolean {
   try {
-    return verify();
+    const result = scheme.verify(signed, new Uint8Array(signed.key.subjectPublicKey));
+    return result === true ? null : result || scheme.failure;
   } catch {
-    return false;
+    return scheme.failure;
   }
 }
 
-function ecdsaProblem(
-  digest: Uint8Array, signature: Uint8Array, key: Uint8Array, curveName: string | null,
-): string | null {
-  const curve = known(curves, curveName);
-  if (curve === null) return 'x509: unsupported elliptic curve';
-  const options = { prehash: false, lowS: false, format: 'der' } as const;
-  return holds(() => curve.verify(signature, digest, key, options)) ? null
-    : 'x509: ECDSA verification failure';
+/** @deprecated Use `signatureError`. */
+export function signatureProblem(content: Uint8Array, id: Element, signature: Element, key: Element): string | null {
+  try {
+    return signatureError({
+      content, algorithm: oidOf(sequenceIn(id)?.[0]) ?? '', signature: bitsOf(signature) ?? new Uint8Array(),
+      key: AsnConvert.parse(wholeOf(key), SubjectPublicKeyInfo),
+    });
+  } catch {
+    return 'x509: unsupported elliptic curve or key';
+  }
 }
+
+interface Scheme {
+  readonly keyType: string;
+  readonly failure: string;
+  /** Whether the signature is valid, or why the key is unsupported. */
+  verify(signed: Signed, publicKey: Uint8Array): boolean | string;
+}
+
+const curves = new Map([[ecc.id_secp256r1, p256], [ecc.id_secp384r1, p384], [ecc.id_secp521r1, p521]]);
+
+const ecdsaWith = (hash: (bytes: Uint8Array) => Uint8Array): Scheme => ({
+  keyType: ecc.id_ecPublicKey,
+  failure: 'x509: ECDSA verification failure',
+  verify({ content, signature, key }, publicKey) {
+    const { namedCurve = '' } = AsnConvert.parse(key.algorithm.parameters ?? new ArrayBuffer(0), ecc.ECParameters);
+    const curve = curves.get(namedCurve);
+    if (curve === undefined) return 'x509: unsupported elliptic curve';
+    return curve.verify(signature, hash(content), publicKey, { prehash: false, lowS: false, format: 'der' });
+  },
+});
 
 const modulusBitsMin = 1_024, modulusBitsMax = 8_192, exponentMax = 2n ** 31n;
 
-function rsaProblem(digestInfo: string, signature: Uint8Array, key: Uint8Array): string | null {
-  const [n, e] = sequenceIn(readDer(key)) ?? [];
-  if (n?.tag !== tags.integer || e?.tag !== tags.integer) return 'x509: invalid RSA public key';
-  const modulus = numberOf(contentOf(n)), exponent = numberOf(contentOf(e));
-  const size = Math.ceil(bytesToHex(contentOf(n)).replace(/^(00)+/, '').length / 2);
-  if (size * 8 > modulusBitsMax || size * 8 < modulusBitsMin || exponent < 3n || exponent > exponentMax) {
-    return 'crypto/rsa: invalid or unsupported public key';
-  }
-  const failed = 'crypto/rsa: verification error', value = numberOf(signature);
-  if (signature.length !== size || value >= modulus) return failed;
-  const padding = size - 3 - digestInfo.length / 2;
-  if (padding < 8) return failed;
-  const expected = `0001${'ff'.repeat(padding)}00${digestInfo}`;
-  const shown = power(value, exponent, modulus).toString(16).padStart(size * 2, '0');
-  return shown === expected ? null : failed;
-}
+const rsaWith = (padding: IPKCS): Scheme => ({
+  keyType: rsa.id_rsaEncryption,
+  failure: 'crypto/rsa: verification error',
+  verify({ content, signature }, publicKey) {
+    const { modulus, publicExponent } = AsnConvert.parse(publicKey, rsa.RSAPublicKey);
+    const n = bytesToNumberBE(new Uint8Array(modulus)), e = bytesToNumberBE(new Uint8Array(publicExponent));
+    if (n >> BigInt(modulusBitsMax) > 0n || bitLen(n) < modulusBitsMin || e < 3n || e > exponentMax) {
+      return 'crypto/rsa: invalid or unsupported public key';
+    }
+    return padding.verify({ n, e }, content, signature);
+  },
+});
 
-const numberOf = (bytes: Uint8Array): bigint => BigInt(`0x${bytesToHex(bytes) || '0'}`);
+const ed25519Oid = '1.3.101.112';
 
-function power(value: bigint, exponent: bigint, modulus: bigint): bigint {
-  let result = 1n, square = value % modulus;
-  for (let left = exponent; left > 0n; left >>= 1n) {
-    if ((left & 1n) === 1n) result = result * square % modulus;
-    square = square * square % modulus;
-  }
-  return result;
-}
+const schemes = new Map<string, Scheme>([
+  [ecc.id_ecdsaWithSHA256, ecdsaWith(sha256)],
+  [ecc.id_ecdsaWithSHA384, ecdsaWith(sha384)],
+  [ecc.id_ecdsaWithSHA512, ecdsaWith(sha512)],
+  [rsa.id_sha256WithRSAEncryption, rsaWith(PKCS1_SHA256)],
+  [rsa.id_sha384WithRSAEncryption, rsaWith(PKCS1_SHA384)],
+  [rsa.id_sha512WithRSAEncryption, rsaWith(PKCS1_SHA512)],
+  [ed25519Oid, {
+    keyType: ed25519Oid,
+    failure: 'x509: Ed25519 verification failure',
+    verify: ({ content, signature }, publicKey) => ed25519.verify(signature, content, publicKey),
+  }],
+]);
