@@ -38,6 +38,7 @@ import type { RequestFigures } from './requests.ts';
 import { createSlicing } from './slicing.ts';
 import type { Usages } from './usage.ts';
 import type { Watches } from './watches.ts';
+import { createContention } from './contention.ts';
 
 export interface Serving {
   event(event: ClientsEvent): void;
@@ -76,7 +77,7 @@ interface Seated { readonly flow: string; readonly headers: Readonly<Record<stri
 
 export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
-  const answering = createSlicing();
+  const answering = createSlicing(), contention = createContention(core.defer);
   const auditing = createAuditing(core), fairness = createFairness(core), { figures } = parts;
 
   function request(incoming: ApiRequest): void {
@@ -207,7 +208,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     } catch (error) {
       const why = error instanceof Error ? error.stack ?? error.message : String(error);
       core.trace('api', 'panicked', { request: `${asked.method} ${asked.path}`, why });
-      const message = 'this request broke the code that answers it; the log of this peer says more';
+      const message = 'see this peer\'s log';
       const response = failure(500, 'InternalError', `Internal error occurred: ${message}`);
       return { type: 'response', response };
     }
@@ -227,9 +228,9 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       const rendered = pending.render(outcome);
       if (typeof rendered !== 'string') respond(incoming.id, rendered);
       else if (rendered === 'more') evaluate(incoming, 'fresh', think(incoming.id));
-      else if (one.races < limits.conflictRetriesMax) {
+      else if (one.races < (pending.beaten === undefined ? limits.patchRetriesMax : limits.conflictRetriesMax)) {
         one.renew();
-        evaluate(incoming, 'fresh', one);
+        contention.enqueue(incoming.id, ops[0]?.key ?? '', () => evaluate(incoming, 'fresh', one));
       } else respond(incoming.id, pending.beaten ?? keptChanging);
     });
   }
@@ -270,6 +271,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   function respond(id: RequestId, response: ApiResponse): void {
     const placed = live.get(id);
     if (placed === undefined || answering.has(id)) return;
+    contention.leave(id);
     if (response.rest === undefined) {
       live.delete(id);
       fairness.leave(id);
@@ -281,6 +283,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
 
   function gone(id: RequestId, status?: number): void {
     answering.delete(id);
+    contention.leave(id);
     live.delete(id);
     fairness.leave(id);
     auditing.completed(id, status === undefined ? null : { status, headers: {}, body: '' });

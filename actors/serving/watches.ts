@@ -9,13 +9,14 @@ import type { RequestId, Revision } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { outdatedBy } from '../../cluster/api/routing/outdated.ts';
 import type { WatchRequest } from '../../cluster/protocol/request.ts';
-import { changesSince } from '../../cluster/state/watch.ts';
+import { changesSince, oldestWatchable } from '../../cluster/state/watch.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { Callouts, Thinking } from '../core/callouts.ts';
 import { createConverted } from './converted.ts';
 import type { Converted } from './converted.ts';
 import type { Core } from '../core/core.ts';
 import { createInterest } from './interest.ts';
+import type { State } from '../../cluster/state/state.ts';
 
 /** Watches that all get the same: what they are sent is encoded once. */
 interface Group {
@@ -55,7 +56,7 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     core.ports.clients.open(id, 200, { ...watch.headers, ...headers }, watch.initial);
     const missed = changesSince(core.state, watch.from, watch.prefix);
     if (missed === 'expired') {
-      core.ports.clients.chunk(id, expiredLine(watch.from));
+      core.ports.clients.chunk(id, expiredLine(watch.from, core.state));
       end(id);
       return true;
     }
@@ -85,7 +86,7 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
 
   function pass({ members, watch }: Group, converted: Converted, change: Change): void {
     if (converted.push(change)) return;
-    for (const id of [...members]) finish(id, expiredLine(watch.from));
+    for (const id of [...members]) finish(id, expiredLine(watch.from, core.state));
   }
 
   /** That of the watches like this one; what they have not been sent yet is not for it. */
@@ -165,16 +166,16 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
   return {
     open: start, close: forget, applied,
     expireAll() {
-      for (const { id, watch } of [...open.values()]) finish(id, expiredLine(watch.from));
+      for (const { id, watch } of [...open.values()]) finish(id, expiredLine(watch.from, core.state));
     },
     count: () => open.size,
   };
 }
 
-function expiredLine(from: Revision): string {
+function expiredLine(from: Revision, state: State): string {
   const object = {
     kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure', code: 410, reason: 'Expired',
-    message: `too old resource version: ${from}`,
+    message: `too old resource version: ${from} (${oldestWatchable(state)})`,
   };
   return `${JSON.stringify({ type: 'ERROR', object })}\n`;
 }

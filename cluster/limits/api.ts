@@ -84,8 +84,21 @@ export const apiLimits = {
   readTimeoutMs: 5_000,
   /** Without any known leader, a write is refused and a read is answered stale after this: two elections. */
   noLeaderPatienceMs: 3_000,
-  /** A patch or an update without resourceVersion that keeps losing the race gives up with 409. */
+  /** Races for a disruption budget that an eviction may lose before its client is told to come back. */
   conflictRetriesMax: 16,
+  /** Races that a patch or an unconditional update may lose. Each takes a commit, so this is many seconds. */
+  patchRetriesMax: 4_096,
+  /** Characters of a user's value that an error message repeats. */
+  quotedValueCharsMax: 4_096,
+  /** A client connection without a request is closed after this long, as in kube-apiserver. */
+  clientIdleMs: 90_000,
+  /** Bytes of one request's headers, as in kube-apiserver. */
+  requestHeaderBytesMax: 1024 * 1024,
+  /** HTTP/2 upload windows. With Node's 64 KiB, a 1 MB object takes 16 round trips. */
+  streamWindowBytes: 256 * 1024,
+  connectionWindowBytes: 4 * 1024 * 1024,
+  /** A deleted namespace keeps its objects this long, so that `kubectl delete -f` still finds them. */
+  namespaceGraceMs: 5_000,
   watchesMax: 10_000,
   /** Bytes a slow watcher may lag before its stream is closed; it starts again from its last revision. */
   watchBufferBytesMax: 16 * 1024 * 1024,

@@ -16,3 +16,6 @@ export type Loose<T> =
   T extends readonly (infer U)[] ? readonly Loose<U>[]
   : T extends object ? { readonly [K in keyof T]?: Loose<T[K]> | undefined }
   : T;
+
+/** Why a large int64 is refused rather than rounded. */
+export const inexactInteger = `Shoal can't store integers beyond ${Number.MAX_SAFE_INTEGER} exactly`;

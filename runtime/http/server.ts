@@ -24,6 +24,7 @@ import type { Exchange } from './exchange.ts';
 import { createStreamClients } from './streams/clients.ts';
 import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
+import { createIdleConnections } from './idle.ts';
 
 export interface ServerOptions {
   readonly host: string;
@@ -48,17 +49,18 @@ const wantedHeaders = [
   'accept', 'content-type', 'user-agent', 'accept-encoding', 'if-none-match', 'audit-id',
 ] as const;
 
-export function createClients(deliver: (event: ClientsEvent) => void): Clients {
+export function createClients(deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs): Clients {
   const open = new Map<RequestId, Exchange>();
   const answers = createAnswers((id) => closed(id), destroy);
   const streams = createStreamClients(deliver);
-  const callers = createCallers(), bodies = createBodies();
+  const callers = createCallers(), bodies = createBodies(), idle = createIdleConnections(idleMs);
   const connections = new Set<TLSSocket>();
   const servers: Http2SecureServer[] = [];
   let count = 0;
 
   function serve(exchange: Exchange, upgrade: UpgradeExchange | null = null): void {
     if (callers.isBarred(exchange.socket)) return exchange.destroy();
+    exchange.onClose(idle.use(exchange.socket));
     const { target, method } = exchange, cut = target.indexOf('?');
     const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
     const known = callers.userOf(exchange.socket);
@@ -156,6 +158,7 @@ export function createClients(deliver: (event: ClientsEvent) => void): Clients {
       secure.maxConnections = limits.clientConnectionsMax;
       secure.on('secureConnection', (socket) => {
         connections.add(socket);
+        idle.add(socket);
         socket.on('close', () => connections.delete(socket));
         socket.on('error', () => socket.destroy());
       });
@@ -188,7 +191,12 @@ function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
   const secure = createSecureServer({
     allowHTTP1: true, requestCert: true, rejectUnauthorized: false,
     ca: options.ca, cert: options.serving.cert, key: options.serving.key, minVersion: 'TLSv1.2',
-    settings: { maxConcurrentStreams: 1_000 },
+    // HTTP/2 counts at least 32 bytes for each header.
+    maxHeaderListPairs: limits.requestHeaderBytesMax / 32,
+    settings: {
+      maxConcurrentStreams: 1_000, initialWindowSize: limits.streamWindowBytes,
+      maxHeaderListSize: limits.requestHeaderBytesMax,
+    },
   }, (request, response) => {
     serve(http1Exchange(request as object as IncomingMessage, response as object as ServerResponse));
   });
@@ -201,7 +209,11 @@ function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
     serve(http2Exchange(stream, headers, more[1] as readonly string[]));
   });
   // Node's HTTP/1.1 asks this of a server; HTTP/2's does not declare it.
-  Object.assign(secure, { shouldUpgradeCallback: isUpgrade });
+  Object.assign(secure, {
+    shouldUpgradeCallback: isUpgrade, keepAliveTimeout: limits.clientIdleMs,
+    maxHeaderSize: limits.requestHeaderBytesMax, maxHeadersCount: 0,
+  });
+  secure.on('session', (session) => session.setLocalWindowSize(limits.connectionWindowBytes));
   secure.on('upgrade', (request: IncomingMessage, socket: TLSSocket, head: Buffer) => {
     const exchange = upgradeExchange(request, socket, head);
     serve(exchange, exchange);

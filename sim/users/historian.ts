@@ -7,7 +7,6 @@ import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { History } from '../check/history.ts';
 import type { Cursor, Scope, WatchEvent, WatchOracle } from '../check/watches.ts';
-import { messageOf } from './client.ts';
 import type { UserClient, UserOptions } from './client.ts';
 
 export interface HistorianOptions extends UserOptions {
@@ -27,8 +26,13 @@ export function startHistorian(client: UserClient, options: HistorianOptions): v
   function ask(): void {
     if (nowMs() >= untilMs) return;
     const query = 'watch=1&resourceVersion=1';
-    client.call({ method: 'GET', path: '/api/v1/namespaces', query, diesAfterMs: askMs }, (result) => {
-      const oldest = result?.status === 410 ? Number(/\((\d+)\)/.exec(messageOf(result))?.[1]) : NaN;
+    let oldest = NaN;
+    const open = client.watch('/api/v1/namespaces', query, {
+      line(text) { oldest = Number(/too old resource version: \d+ \((\d+)\)/.exec(text)?.[1]); },
+      ended() { /* The last line says all that is needed. */ },
+    }, () => undefined);
+    client.later(askMs, () => {
+      open.close();
       const first = history.changes().find(({ revision }) => revision > oldest);
       if (first === undefined) next();
       else read(first, oldest);

@@ -34,7 +34,7 @@ export function startJobber(client: UserClient, options: RunnerOptions): void {
       const phase = result?.status === 200 ? (result.object as Pod).status?.phase : undefined;
       const over = phase === 'Succeeded' || phase === 'Failed';
       if (!over && random.chance(3, 4)) return next();
-      client.call({ method: 'DELETE', path }, next);
+      client.call({ method: 'DELETE', path, body: { propagationPolicy: 'Background' } }, next);
     });
   }
 

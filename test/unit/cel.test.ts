@@ -20,6 +20,7 @@ import { createRandom } from '../../cluster/random.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';
 import { shown } from './cel-shown.ts';
+import { errorText } from '../../cluster/api/cel/errors.ts';
 
 type Variables = Readonly<Record<string, unknown>>;
 
@@ -152,6 +153,10 @@ test('what is nested too deep or too long is refused', () => {
   const chain = compile(Array.from({ length: 5_000 }, () => 'true').join(' && '),
     { variables: new Map(), functions: kubernetesFunctions });
   assert.ok(isProgram(chain) && evaluate(chain, new Map()) === true, 'a long chain of && is not deep');
+});
+
+test('an error does not repeat an overlong expression', () => {
+  assert.is(errorText('1'.repeat(200_000), [{ at: 0, message: 'too long' }]), 'ERROR: <input>:1:1: too long');
 });
 
 test.run();

@@ -77,6 +77,8 @@ test('a namespace takes its custom objects along', () => {
   post(world, '/api/v1/namespaces', { metadata: { name: 'gone' } });
   post(world, '/apis/example.com/v1/namespaces/gone/parts', { metadata: { name: 'p' } });
   remove(world, '/api/v1/namespaces/gone');
+  assert.is(settle(world, namespaceController), 0, '`kubectl delete -f` still finds the objects');
+  world.nowWallMs += 5_000;
   settle(world, namespaceController);
   assert.is(count(world, 'example.com/parts'), 1);
   assert.is(count(world, 'core/namespaces'), 1);

@@ -15,6 +15,9 @@ import { createAuthority, issueClient, issueServing } from '../../runtime/http/c
 import type { KeyPair } from '../../runtime/http/certificates.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
+import { once } from 'node:events';
+import { freePort } from '../ports.ts';
+import { createClients } from '../../runtime/http/server.ts';
 
 interface World extends Served {
   /** Answers each request unless it says otherwise. */
@@ -281,8 +284,36 @@ test('who has proved nothing yet can not fill the memory with bodies', async (wo
   assert.is((await http1(world, { method: 'POST', body: part, user: null, headers })).status, 200);
 });
 
+test('a thousand impersonated groups arrive over both protocols, and uploads get a large window', async (world) => {
+  const headers = { 'impersonate-group': Array.from({ length: 1_000 }, (_, i) => `g${i}`) };
+  world.onRequest = ({ id, headers: got }) =>
+    world.clients.respond(id, { status: 200, headers: text, body: String(got['impersonate-group']?.split('\n').length) });
+  const client = session(world);
+  assert.is((await http2(client, { headers })).body, '1000');
+  assert.is((await http1(world, { headers })).body, '1000');
+  assert.is(client.remoteSettings.initialWindowSize, 256 * 1024);
+  assert.is(client.state.remoteWindowSize, 4 * 1024 * 1024);
+  client.close();
+});
+
+test('a silent connection is closed, and one with a quiet watch only once the watch ends', async (world) => {
+  let watchId;
+  const clients = createClients((event) => {
+    if (event.type === 'request') clients.open(watchId = event.request.id, 200, text);
+  }, 1_000);
+  const port = await freePort();
+  await clients.listen({ host: '127.0.0.1', port, ca: world.ca.cert, serving: await issueServing(world.ca, 'peer', ['localhost'], ['127.0.0.1']) });
+  const watching = session({ ...world, port });
+  await once(watching.request({ ':path': '/watch' }).resume(), 'response');
+  await once(connectTls({ host: '127.0.0.1', port, ca: world.ca.cert }).resume(), 'close');
+  assert.not.ok(watching.destroyed);
+  clients.end(watchId);
+  await once(watching, 'close');
+  await clients.close();
+});
+
 test('headers that are too large end one request, not the peer', async (world) => {
-  const headers = { 'x-large': 'x'.repeat(200_000) };
+  const headers = { 'x-large': 'x'.repeat(limits.requestHeaderBytesMax + 1) };
   const client = session(world);
   await http1(world, { headers }).then(({ status }) => assert.is(status, 431), () => undefined);
   await http2(client, { headers }).then(() => assert.unreachable(), () => undefined);

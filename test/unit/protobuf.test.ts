@@ -66,7 +66,7 @@ test('whole numbers are those that JSON keeps exact, of either sign', () => {
   ];
   for (const value of exact) assert.is(generation(value), Number(value), String(value));
   for (const value of [2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n), -(2n ** 53n)]) {
-    assert.is(generation(value), 'protobuf: a number is too large', String(value));
+    assert.is(generation(value), "protobuf: Shoal can't store integers beyond 9007199254740991 exactly", String(value));
   }
 });
 

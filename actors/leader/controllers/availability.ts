@@ -7,9 +7,7 @@
 // Source: kube-aggregator pkg/controllers/status/remote and local: reasons and messages.
 
 import { pathOfVersion, questionTo } from '../../../cluster/api/aggregation/documents.ts';
-import {
-  aggregatedIn, apiServices, isAggregated, isAvailable, localCondition,
-} from '../../../cluster/api/resources/apiservices.ts';
+import { apiServices, isAggregated, isAvailable, localCondition } from '../../../cluster/api/resources/apiservices.ts';
 import type { Aggregated, ApiService } from '../../../cluster/api/resources/apiservices.ts';
 import { answerOf, isWanted } from '../../../cluster/protocol/call.ts';
 import type { Callout } from '../../../cluster/protocol/call.ts';
@@ -48,7 +46,7 @@ function concerned(state: State, { type, key, object, previous }: Change): reado
   const service = resource === resources.services ? name
     : resource === resources.endpointSlices ? object.metadata.labels?.[serviceNameLabel] : undefined;
   if (service === undefined) return [];
-  return [...aggregatedIn(state).values()]
+  return list<ApiService>(state, apiServices).filter(isAggregated)
     .filter(({ spec }) => spec.service.namespace === namespace && spec.service.name === service)
     .map((one) => keyOf(apiServices, one));
 }

@@ -7,7 +7,7 @@
 import { withCondition } from '../../../cluster/objects/conditions.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, KubeObject, Namespace } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -45,6 +45,9 @@ function emptied(state: State, { key, object }: Change): readonly string[] {
 export function emptyNamespace(state: State, key: string, context: ReconcileContext): Reconciliation {
   const namespace = get<Namespace>(state, key as ObjectKey);
   if (namespace === null || !isTerminating(namespace)) return nothing;
+  const waitMs = (parseTime(namespace.metadata.deletionTimestamp) ?? 0) + limits.namespaceGraceMs - context.nowWallMs;
+  // A timestamp far in the future comes from a wrong clock, and is not waited for.
+  if (waitMs > 0 && waitMs <= 2 * limits.namespaceGraceMs) return { steps: [], requeueAfterMs: waitMs };
   const content = objectsInNamespace(state, namespace.metadata.name);
   const ops: Op[] = [];
   for (const { key: inside, object } of content) {

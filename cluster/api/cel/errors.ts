@@ -7,6 +7,7 @@
 // Source of facts: cel-go common/error.go (lines from 1, columns by code point, dots up to the caret).
 
 import { textSize } from './values.ts';
+import { limits } from '../../limits.ts';
 
 export interface CelError {
   /** Where in the expression, in UTF-16 units from 0. */
@@ -26,6 +27,7 @@ function shown(expression: string, { at, message }: CelError): string {
   const start = before.lastIndexOf('\n') + 1, end = expression.indexOf('\n', at);
   const column = textSize(expression.slice(start, at));
   const source = expression.slice(start, end < 0 ? expression.length : end).replaceAll('\t', ' ');
+  if (source.length > limits.quotedValueCharsMax) return `ERROR: <input>:${line}:${column + 1}: ${message}`;
   // Wide characters get wide dots, so that the caret stands under its place.
   const dots = [...expression.slice(start, at)].map((ch) => (isWide(ch) ? '．' : '.')).join('');
   const marked = [...expression.slice(at)][0] ?? '';

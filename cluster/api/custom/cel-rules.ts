@@ -25,6 +25,7 @@ import { isFault, Optional } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json } from '../../objects/json.ts';
+import { shortened } from '../resources/validate.ts';
 
 // ── compiled ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -88,7 +89,7 @@ export function ruleCauses(
 ): readonly StatusCause[] {
   const causes: StatusCause[] = [];
   const say = (field: string, value: string, detail: string): void => void causes.push({
-    reason: 'FieldValueInvalid', field, message: `Invalid value: ${value}: ${detail}`,
+    reason: 'FieldValueInvalid', field, message: `Invalid value: ${shortened(value)}: ${detail}`,
   });
   for (const [at, rule] of rulesOf(schema, isRoot).entries()) {
     const here = `${path}.x-kubernetes-validations[${at}]`, { given } = rule;

@@ -26,7 +26,7 @@ import { selectorsOf } from './selectable.ts';
 import { coerced, defaulted, objectMeta, pruned, withoutNulls } from './shape.ts';
 import type { Embedding } from './shape.ts';
 import { valueCauses } from './values.ts';
-import { isObject } from '../../objects/json.ts';
+import { inexactInteger, isObject } from '../../objects/json.ts';
 import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 
 const made = new WeakMap<KubeObject, readonly Resource[]>();
@@ -148,8 +148,7 @@ function decodeCustom(
   }
   const inexact = inexactAt(whole, '');
   if (inexact !== null) {
-    return cannot(`${inexact}: Invalid value: whole numbers beyond ${Number.MAX_SAFE_INTEGER} are not kept `
-      + 'exactly by Shoal; write them as text');
+    return cannot(`${inexact}: Invalid value: ${inexactInteger}; use a string`);
   }
   const inMetadata = metadata.complaints.map((complaint) => complaint.replace('"', '"metadata.'));
   const others = [...unknown.sort(), ...embedding.unknown.sort()].map((path) => `unknown field "${path}"`);

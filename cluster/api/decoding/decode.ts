@@ -12,7 +12,7 @@ import type { Conformed, ObjectSchema, Schema } from '../model/resource.ts';
 import { badRequest } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { canonicalTime } from '../../objects/time.ts';
-import { isObject } from '../../objects/json.ts';
+import { inexactInteger, isObject } from '../../objects/json.ts';
 import type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 
 export type { Conformed } from '../model/resource.ts';
@@ -152,6 +152,9 @@ function zeroOf(schema: Schema): Json {
 
 function checkInteger(value: Json, bits: 32 | 64, owner: string, checking: Checking): Json | undefined {
   const type = `int${bits}`;
+  if (bits === 64 && Number.isInteger(value) && !isInteger(value)) {
+    return fails(inexactInteger, owner, checking, 'number');
+  }
   if (!isInteger(value)) return mistyped(value, type, owner, checking);
   if (bits === 64 || (value >= -0x8000_0000 && value <= 0x7fff_ffff)) return value + 0;
   return mistyped(value, type, owner, checking, `number ${value}`);
@@ -173,9 +176,9 @@ function mistyped(
   return undefined;
 }
 
-function fails(why: string, owner: string, checking: Checking): undefined {
+function fails(why: string, owner: string, checking: Checking, given = 'string'): undefined {
   const field = `${owner}.${pathOf(checking, false)}`;
-  checking.error ??= `cannot unmarshal string into Go struct field ${field}: ${why}`;
+  checking.error ??= `cannot unmarshal ${given} into Go struct field ${field}: ${why}`;
   return undefined;
 }
 

@@ -13,6 +13,7 @@ import { compileVariables, environmentOf } from './expressions.ts';
 import { mutationObject, patchResults } from './patchtypes.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
+import { shortened } from '../resources/validate.ts';
 
 /** For both kinds of policies; what is no text is said by others. */
 export function expressionCauses(policy: KubeObject): readonly StatusCause[] {
@@ -20,7 +21,7 @@ export function expressionCauses(policy: KubeObject): readonly StatusCause[] {
   const params = spec['paramKind'] !== undefined;
   const say = (field: string, expression: string, why: string): void => {
     causes.push({
-      reason: 'FieldValueInvalid', field, message: `Invalid value: ${JSON.stringify(expression)}: ${why}`,
+      reason: 'FieldValueInvalid', field, message: `Invalid value: ${shortened(JSON.stringify(expression))}: ${why}`,
     });
   };
   const check =

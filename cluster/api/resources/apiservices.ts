@@ -51,13 +51,16 @@ export const localCondition = (lastTransitionTime: string): Condition => ({
 const none: ReadonlyMap<string, Aggregated> = new Map();
 const found = new WeakMap<readonly KubeObject[], ReadonlyMap<string, Aggregated>>();
 
+/** Peers answer this API themselves until the server registered for it is available. */
+const builtinMetrics = 'v1beta1.metrics.k8s.io';
+
 /** By `group/version`. */
 export function aggregatedIn(state: State): ReadonlyMap<string, Aggregated> {
   const all = list<ApiService>(state, apiServices);
   if (all.length === 0) return none;
   let known = found.get(all);
   if (known === undefined) {
-    const others = all.filter(isAggregated);
+    const others = all.filter(isAggregated).filter((one) => isAvailable(one) || one.metadata.name !== builtinMetrics);
     known = others.length === 0 ? none
       : new Map(others.map((one) => [`${one.spec.group ?? ''}/${one.spec.version ?? ''}`, one]));
     found.set(all, known);

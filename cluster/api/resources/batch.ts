@@ -73,13 +73,13 @@ function duration(one: KubeObject, now: number): string {
   return humanDuration((parseTime(textAt(one, 'status.completionTime') || undefined) ?? now) - start);
 }
 
-/** The defaults of a job's specification, in a Job or in a CronJob's template. */
+/** The defaults of a job's specification. A CronJob's template doesn't get them. */
 function defaultJobSpec(one: KubeObject, path: string): KubeObject {
   const parallel = at(one, `${path}.parallelism`) !== undefined;
   const single = !parallel && at(one, `${path}.completions`) === undefined;
   const out = filled(one, {
     ...single ? { [`${path}.completions`]: 1 } : {}, [`${path}.parallelism`]: 1,
-    [`${path}.completionMode`]: 'NonIndexed', [`${path}.suspend`]: false,
+    [`${path}.completionMode`]: 'NonIndexed', [`${path}.suspend`]: false, [`${path}.manualSelector`]: false,
     ...at(one, `${path}.backoffLimitPerIndex`) === undefined ? { [`${path}.backoffLimit`]: 6 }
       : { [`${path}.backoffLimit`]: 2 ** 31 - 1 },
     [`${path}.podReplacementPolicy`]:
@@ -97,7 +97,10 @@ function withGeneratedSelector(one: KubeObject): KubeObject {
   const generated = { [uidLabel]: uid, [nameLabel]: name, 'controller-uid': uid, 'job-name': name };
   const labels = { ...generated, ...fieldsOf(at(one, 'spec.template.metadata.labels')) };
   const wanted = { [uidLabel]: uid, ...fieldsOf(at(one, 'spec.selector.matchLabels')) };
-  return withAt(withAt(one, 'spec.template.metadata.labels', labels), 'spec.selector.matchLabels', wanted);
+  // A Job without labels of its own shares its template's, the generated ones included.
+  const own = one.metadata.labels, shares = own === undefined || own === at(one, 'spec.template.metadata.labels');
+  const labelled = shares ? withAt(one, 'metadata.labels', { ...labels }) : one;
+  return withAt(withAt(labelled, 'spec.template.metadata.labels', labels), 'spec.selector.matchLabels', wanted);
 }
 
 function generatedSelector(errors: Errors, one: KubeObject): void {
@@ -242,10 +245,10 @@ export const cronJob: Resource = served({
     wide(text('Selector', 'Which pods are meant, by their labels.', (one) =>
       selectorText(at(one, 'spec.jobTemplate.spec.selector') as LabelSelector | undefined))),
   ],
-  defaults: (one) => defaultJobSpec(filled(one, {
+  defaults: (one) => withTemplate(filled(one, {
     'spec.concurrencyPolicy': 'Allow', 'spec.suspend': false, 'spec.successfulJobsHistoryLimit': 3,
     'spec.failedJobsHistoryLimit': 1,
-  }), 'spec.jobTemplate.spec'),
+  }), 'spec.jobTemplate.spec.template'),
   validate: judge(
     each('spec.schedule', validateSchedule), each('spec.timeZone', validateZone),
     atLeast('spec.startingDeadlineSeconds', 0),

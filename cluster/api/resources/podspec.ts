@@ -8,6 +8,7 @@ import { limits } from '../../limits.ts';
 import { canonicalQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../../objects/types.ts';
 import type { Loose } from './validate.ts';
+import { isImageReference } from '../../objects/image-reference.ts';
 
 export { qosClass } from '../../objects/qos.ts';
 
@@ -70,7 +71,7 @@ function defaultPullPolicy(image: string): 'Always' | 'IfNotPresent' {
   const last = name.slice(name.lastIndexOf('/') + 1);
   const colon = last.indexOf(':');
   const tag = colon < 0 ? (digest === undefined ? 'latest' : '') : last.slice(colon + 1);
-  return tag === 'latest' ? 'Always' : 'IfNotPresent';
+  return tag === 'latest' && isImageReference(image) ? 'Always' : 'IfNotPresent';
 }
 
 /** Quantities as Kubernetes stores them: canonical, and never finer than a thousandth. */

@@ -52,7 +52,7 @@ function defaultLimit(limit: unknown): unknown {
       .map((name) => [name, canonicalList(amountsAt(limit, name))] as const));
   if (given['type'] !== 'Container') return { ...given, ...own };
   const limits = { ...own['max'], ...own['default'] };
-  const requests = { ...limits, ...own['min'], ...own['defaultRequest'] };
+  const requests = { ...own['min'], ...limits, ...own['defaultRequest'] };
   return {
     ...given, ...own, ...Object.keys(limits).length === 0 ? {} : { default: limits },
     ...Object.keys(requests).length === 0 ? {} : { defaultRequest: requests },

@@ -5,6 +5,7 @@
 // `Invalid value: -1: must be greater than or equal to 0`.
 
 import type { StatusCause } from '../../objects/types.ts';
+import { limits } from '../../limits.ts';
 
 export type { Loose } from '../../objects/json.ts';
 
@@ -58,8 +59,12 @@ function add(errors: Errors, reason: string, field: string, head: string, detail
 
 /** A bad value as it is shown: strings quoted, structures as JSON. */
 function show(value: unknown): string {
-  return value === undefined || value === null ? 'null' : JSON.stringify(value);
+  return value === undefined || value === null ? 'null' : shortened(JSON.stringify(value));
 }
+
+/** Cuts a value that is quoted in an error message. */
+export const shortened = (text: string): string =>
+  text.length > limits.quotedValueCharsMax ? `${text.slice(0, limits.quotedValueCharsMax)}...` : text;
 
 /** Adds one Invalid per message. */
 export function invalidEach(

@@ -28,6 +28,7 @@ import {
 import type { WriteOptions } from '../write/write.ts';
 import type { JsonObject } from '../../objects/json.ts';
 import type { ResourceRoute, Writing } from '../model/writing.ts';
+import { objectWarnings } from '../warnings/warnings.ts';
 
 export function createObject(writing: Writing): ApiResult | Problem {
   const { request, route, query } = writing, { resource } = route;
@@ -69,7 +70,7 @@ export function createDecoded(
   if (causes.length > 0) return invalid(resource, name, causes);
   const refused = validate(write);
   if (refused !== null) return refused;
-  const warnings = [...complaints, ...idleWarnings(resource), ...write.warnings];
+  const warnings = [...complaints, ...idleWarnings(resource), ...objectWarnings(object, null), ...write.warnings];
   const key = objectKey(route.resourceName, route.namespace, name);
   const form = fitted(storedForm(resource, object), owning.by === 'apply');
   if (isProblem(form)) return form;

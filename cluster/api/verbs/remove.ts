@@ -13,7 +13,7 @@ import type { Admission } from '../admission/chain.ts';
 import { parseBody } from '../decoding/body.ts';
 import { isWanted, Wanted } from '../../protocol/call.ts';
 import type { Callout } from '../../protocol/call.ts';
-import { deletion } from './deletion.ts';
+import { deletion, foregroundFinalizer } from './deletion.ts';
 import type { Propagation } from './deletion.ts';
 import { jsonOnce } from '../../objects/encoded.ts';
 import { respond } from '../output/output.ts';
@@ -31,6 +31,7 @@ import { answered, objectResponse, unsupportedOption, writeOptions } from '../wr
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { isReturnedOnDelete } from '../model/deleted.ts';
 
 export interface DeleteOptions {
   readonly graceSeconds: number | null;
@@ -45,6 +46,15 @@ export interface DeleteOptions {
 /** The namespaces that a cluster can't do without. */
 const keptNamespaces = ['default', 'kube-system', 'kube-public'];
 
+/** Kinds that leave their pods behind unless the request names a propagation policy. */
+const orphanByDefault: ReadonlySet<string> = new Set(['batch/jobs', 'core/replicationcontrollers']);
+
+function orphanWarnings({ route }: Writing, { propagation }: DeleteOptions): readonly string[] {
+  if (route.resourceName !== 'batch/jobs' || propagation !== null) return [];
+  return ['child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them '
+    + 'or set propagationPolicy=Orphan to suppress this warning'];
+}
+
 export function deleteObject(writing: Writing): ApiResult | Problem {
   const { route, state } = writing, { resource, name } = route, options = optionsOf(writing);
   if (isProblem(options)) return options;
@@ -57,10 +67,10 @@ export function deleteObject(writing: Writing): ApiResult | Problem {
   if (differs !== null) return differs;
   const write = deleted(writing, old, options), refused = validate(write);
   if (refused !== null) return refused;
-  const op = deletionOf(writing, old, options), { warnings } = write;
+  const op = deletionOf(writing, old, options), warnings = [...orphanWarnings(writing, options), ...write.warnings];
   if (op === null) return answered(objectResponse(writing, old, 200, warnings));
   const show = (object: KubeObject): ApiResponse =>
-    op.op === 'update' ? objectResponse(writing, object, 200, warnings)
+    op.op === 'update' || isReturnedOnDelete(resource) ? objectResponse(writing, object, 200, warnings)
       : goneResponse(writing, object, warnings);
   if (options.dryRun) return answered(show(op.op === 'update' ? op.object : old));
   return {
@@ -130,7 +140,8 @@ export function deleteCollection(writing: Writing): ApiResult | Problem {
   }
   if (wanted.length > 0) return new Wanted(wanted);
   const { group, resource: kind } = resource;
-  const done = respond(200, JSON.stringify(success({ ...group === '' ? {} : { group }, kind })), form);
+  const done = respond(200, JSON.stringify(success({ ...group === '' ? {} : { group }, kind })), form,
+    orphanWarnings(writing, options));
   if (ops.length === 0 || options.dryRun) return answered(done);
   return {
     type: 'command', ops,
@@ -147,7 +158,10 @@ export function deleteCollection(writing: Writing): ApiResult | Problem {
 }
 
 function deletionOf({ route, context }: Writing, object: KubeObject, options: DeleteOptions): Op | null {
-  const { graceSeconds, propagation } = options;
+  const { graceSeconds } = options, { deletionTimestamp, finalizers = [] } = object.metadata;
+  const orphans = orphanByDefault.has(route.resourceName) && deletionTimestamp === undefined
+    && !finalizers.includes(foregroundFinalizer);
+  const propagation = options.propagation ?? (orphans ? 'Orphan' : null);
   return deletion(route.resourceName, object, { nowWallMs: context.nowWallMs, graceSeconds, propagation });
 }
 

@@ -33,6 +33,7 @@ import type { WriteOptions } from '../write/write.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { objectWarnings } from '../warnings/warnings.ts';
 
 export function updateObject(writing: Writing): ApiResult | Problem {
   const { request, route, query } = writing, { resource } = route;
@@ -62,7 +63,7 @@ export function updateObject(writing: Writing): ApiResult | Problem {
 
 /** Kinds that a PUT creates where there is none. Source: Kubernetes, AllowCreateOnUpdate. */
 const created: ReadonlySet<string> = new Set([
-  '/endpoints', '/events', '/limitranges', '/podtemplates', '/services', 'coordination.k8s.io/leases',
+  '/endpoints', '/events', '/limitranges', '/services', 'coordination.k8s.io/leases',
   'events.k8s.io/events', 'node.k8s.io/runtimeclasses', 'rbac.authorization.k8s.io/clusterrolebindings',
   'rbac.authorization.k8s.io/clusterroles', 'rbac.authorization.k8s.io/rolebindings',
   'rbac.authorization.k8s.io/roles',
@@ -239,7 +240,7 @@ export function replaceObject(
   if (causes.length > 0) return invalid(resource, name, causes);
   const refused = validate(admitted.write);
   if (refused !== null) return refused;
-  const told = [...warnings, ...admitted.write.warnings];
+  const told = [...warnings, ...subresource === '' ? objectWarnings(object, old) : [], ...admitted.write.warnings];
   if (dryRun) {
     return quotaProblem(writing, old, object) ?? answered(objectResponse(writing, object, 200, told));
   }

@@ -8,7 +8,6 @@ import { revision as asRevision } from '../../ids.ts';
 import { limits } from '../../limits.ts';
 import { list } from '../../state/query.ts';
 import type { Change } from '../../state/types.ts';
-import { oldestWatchable } from '../../state/watch.ts';
 import { apiVersionOf, objectText } from '../output/output.ts';
 import { flag, wholeNumber } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
@@ -16,7 +15,7 @@ import { filterOf, invalidListOption, onlyField, onlyOf, prefixOf } from './read
 import type { Filter } from './read.ts';
 import type { ApiResult, Slices } from '../../protocol/request.ts';
 import type { Resource } from '../model/resource.ts';
-import { expired, isProblem, notAcceptable } from '../../protocol/status.ts';
+import { isProblem, notAcceptable } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { viewOf } from '../output/storage.ts';
 import type { KubeObject } from '../../objects/types.ts';
@@ -37,10 +36,6 @@ export function watchObjects({ route, state, query, form, context }: Writing): A
   if (form.encoding === 'yaml') return notAcceptable('application/json');
   const start = startOf(query, wanted);
   if (isProblem(start)) return start;
-  const oldest = oldestWatchable(state);
-  if (start === 'changes' && wanted !== null && wanted < oldest) {
-    return expired(`too old resource version: ${wanted} (${oldest})`);
-  }
   const filter: Filter = name === '' ? selected
     : (object) => object.metadata.name === name && selected(object);
   const line: Line = (type, object, nowWallMs, lasts = true) => {

@@ -4,6 +4,8 @@
 // takes time linear in its length.
 // Source: the encoding of Protocol Buffers.
 
+import { inexactInteger } from '../../../objects/json.ts';
+
 /** Bytes that make no sense; an exception, so that every level need not pass it up by hand. */
 export class Malformed extends Error {}
 
@@ -67,7 +69,7 @@ function readVarint(bytes: Uint8Array, cursor: { at: number }): number {
 
 /** Refuses what JSON can't keep exact. */
 export function wholeNumber(value: number): number {
-  if (!Number.isSafeInteger(value)) throw new Malformed('a number is too large');
+  if (!Number.isSafeInteger(value)) throw new Malformed(inexactInteger);
   return value;
 }
 

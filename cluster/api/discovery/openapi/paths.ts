@@ -8,6 +8,7 @@ import type { GroupVersion } from '../../routing/registry.ts';
 import type { Resource } from '../../model/resource.ts';
 import { isLocal, reviews } from '../../routing/route.ts';
 import type { Document, Generation } from './definitions.ts';
+import { isReturnedOnDelete } from '../../model/deleted.ts';
 
 export const pathOf = ({ group, version }: { group: string; version: string }): string =>
   group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
@@ -222,7 +223,8 @@ function operationOf(
 ): Document {
   const { group, version, kind, name } = place.takes, title = titleOf(each);
   const id = does === 'deleteCollection' ? `delete${title}Collection` : `${does}${title}`;
-  const given = gives === 'list' ? `${name}List` : gives === 'status' ? `${meta}.Status` : name;
+  const isStatus = gives === 'status' && !(action === 'delete' && isReturnedOnDelete(place.takes));
+  const given = gives === 'list' ? `${name}List` : isStatus ? `${meta}.Status` : name;
   const content = gives === 'text' ? null : referenceTo(given, generation);
   const responses = [
     ...codes.map((code) => [code, answered(reasons[code] ?? '', content, generation)] as const),

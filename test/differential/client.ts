@@ -1,0 +1,45 @@
+// A minimal client for either side of the comparison.
+
+import { once } from 'node:events';
+import { request } from 'node:https';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { KubeConfig } from '@kubernetes/client-node';
+
+const timeoutMs = 60_000;
+
+export async function connect(kubeconfig) {
+  const config = new KubeConfig();
+  config.loadFromFile(kubeconfig);
+  const credentials = {};
+  await config.applyToHTTPSOptions(credentials);
+  credentials.agent.keepAlive = true;
+
+  async function open(method, path, body, headers) {
+    const payload = body === undefined ? '' : JSON.stringify(body);
+    const outgoing = request(config.getCurrentCluster().server + path, {
+      ...credentials, method, signal: AbortSignal.timeout(timeoutMs),
+      headers: { ...credentials.headers, 'content-type': 'application/json', 'user-agent': 'differential', ...headers },
+    });
+    outgoing.end(payload);
+    return (await once(outgoing, 'response'))[0];
+  }
+
+  return {
+    async send(method, path, body, headers) {
+      const response = await open(method, path, body, headers);
+      const warnings = [...(response.headers.warning ?? '').matchAll(/299 - ("(?:[^"\\]|\\.)*")/g)]
+        .map((match) => JSON.parse(match[1])).sort();
+      const answer = await text(response);
+      return { code: response.statusCode, warnings, body: answer.startsWith('{') ? JSON.parse(answer) : { answer } };
+    },
+    async* watch(path) {
+      const response = await open('GET', path);
+      try {
+        for await (const line of createInterface({ input: response })) yield JSON.parse(line);
+      } finally {
+        response.destroy();
+      }
+    },
+  };
+}
