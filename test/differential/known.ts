@@ -1,3 +1,67 @@
 // Differences from Kubernetes that are intended or accepted. docs/kubernetes.md lists them for users.
 
-export const known = [];
+export const known = [
+  {
+    reason: 'list items keep apiVersion and kind, so that each object is encoded once',
+    matches: [/body\.items\.0\.(apiVersion|kind):/],
+  },
+  {
+    reason: 'deleting a collection returns a Status, as the OpenAPI schema says, not the list',
+    matches: [/\[delete collection\] body/],
+  },
+  {
+    reason: "absent fields stay absent, where Go's encoder writes null or an empty value",
+    matches: [
+      /: Shoal (undefined|\[\]), Kubernetes (null|""|0|([{},]|"\w+":|null|""|0)+)$/,
+    ],
+  },
+  {
+    reason: 'both refuse the object, but blame different fields',
+    matches: [
+      /^(Deployment|ReplicaSet|StatefulSet|DaemonSet) \[without spec(\.selector)?\] fields:/,
+      /^(\w+WebhookConfiguration|CSIDriver|Node|EndpointSlice|CustomResourceDefinition|HorizontalPodAutoscaler) \[.*\] fields:/,
+    ],
+  },
+  {
+    reason: 'Table cells and column types differ in JSON type only; kubectl prints the same',
+    matches: [/\[table\] body\.rows.*Shoal "(\w+)", Kubernetes \1$/, /columnDefinitions\.\d+\.type: Shoal "integer"/],
+  },
+  {
+    reason: 'CSIStorageCapacity has its own columns, and IPAddress rows have no unlabelled age',
+    matches: [/^(CSIStorageCapacity|IPAddress) \[table\] body/],
+  },
+  {
+    reason: 'a dry run allocates no cluster IP or node port: they are allocated when the log is applied',
+    matches: [/^Service \[(?!create\]).*(clusterIPs?|[nN]odePort): Shoal undefined/, /^Service \[table\] body\.rows/],
+  },
+  {
+    reason: 'no bookkeeping for features that Shoal lacks: CSI drivers, changing the Service range, beta DaemonSets',
+    matches: [/vac-protection/, /^CSIDriver .*generation/, /^ServiceCIDR \[delete\]/, /daemonset\.template\.generation/],
+  },
+  {
+    reason: 'names of Events and disruption budgets must be DNS subdomains, like those of other kinds',
+    matches: [/^(Event|PodDisruptionBudget) \[odd name\] code/],
+  },
+  {
+    reason: 'earlier releases of Shoal accepted these objects, so it still does',
+    matches: [
+      /^StatefulSet \[dotted name\] code/, /^Job \[status\] code/,
+      /^HorizontalPodAutoscaler \[without spec\.scaleTargetRef\.apiVersion\] code/,
+    ],
+  },
+  {
+    reason: 'a new Node gets no not-ready taint on admission: the scheduler checks its Ready condition',
+    matches: [/^Node .*node\.kubernetes\.io\/not-ready/],
+  },
+  {
+    reason: 'not supported yet',
+    matches: [/does not act on it yet/, /^(Node|Service|Pod) \[discovery\] subresources/],
+  },
+  {
+    reason: 'the two clusters differ in version, administrator, rule order or address ranges',
+    matches: [
+      /^MutatingAdmissionPolicy\w* \[discovery\]/, /^SelfSubject(Rules)?Review \[review\] body/, /^Node .*podCIDR/,
+      /^CertificateSigningRequest .*(rows\.0\.3|spec\.(username|extra|uid))/,
+    ],
+  },
+];
