@@ -4,6 +4,7 @@
 
 import type { PodPlacement } from './placement-types.ts';
 import type { ContainerLifecycle, ResourceFieldRef } from './lifecycle-types.ts';
+import type { Volume, VolumeMount } from './volumes.ts';
 
 export interface OwnerReference {
   readonly apiVersion: string; readonly kind: string; readonly name: string; readonly uid: string;
@@ -95,6 +96,7 @@ export interface Container extends ContainerLifecycle {
     readonly protocol?: 'TCP' | 'UDP'; readonly hostIP?: string;
   }[];
   readonly env?: readonly EnvVar[];
+  readonly volumeMounts?: readonly VolumeMount[];
   readonly envFrom?: readonly {
     readonly prefix?: string;
     readonly configMapRef?: { readonly name: string; readonly optional?: boolean };
@@ -118,6 +120,7 @@ interface CommonSecurityContext {
 }
 
 export interface PodSecurityContext extends CommonSecurityContext {
+  readonly fsGroupChangePolicy?: 'Always' | 'OnRootMismatch';
   readonly fsGroup?: number; readonly supplementalGroups?: readonly number[];
   readonly sysctls?: readonly { readonly name: string; readonly value: string }[];
 }
@@ -143,6 +146,9 @@ export interface PodSpec extends PodPlacement {
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly tolerations?: readonly Toleration[];
   readonly hostNetwork?: boolean; readonly hostname?: string;
+  readonly volumes?: readonly Volume[];
+  readonly imagePullSecrets?: readonly { readonly name?: string }[];
+  readonly automountServiceAccountToken?: boolean;
   readonly serviceAccountName?: string; readonly schedulerName?: string;
   readonly activeDeadlineSeconds?: number; readonly enableServiceLinks?: boolean;
   readonly dnsPolicy?: string; readonly securityContext?: PodSecurityContext;

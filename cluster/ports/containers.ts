@@ -1,6 +1,7 @@
 // The port for the container runtime.
 
 import type { FlowChannel, FlowEnd, FlowInput, FlowTarget } from '../flow.ts';
+import type { RegistryCredential } from '../objects/docker-config.ts';
 import type { RuntimeUsage } from '../usage.ts';
 
 /**
@@ -29,7 +30,8 @@ export interface ContainersPort {
 }
 
 export type RuntimeCall =
-  | { readonly call: 'pull'; readonly image: string }
+  /** The credentials are tried in order, before those of the host. */
+  | { readonly call: 'pull'; readonly image: string; readonly credentials?: readonly RegistryCredential[] }
   /** Is the image here? Completion's `value` is its id, or '' if not. */
   | { readonly call: 'image'; readonly image: string }
   | { readonly call: 'create-sandbox'; readonly sandbox: SandboxSpec }
@@ -82,6 +84,8 @@ export interface ContainerSpec {
   /** Its input ends with that of the first who attached to it. */
   readonly stdinOnce?: boolean;
   readonly security?: ContainerSecurity;
+  /** In any order. */
+  readonly mounts?: readonly ContainerMount[];
   /** The container or the sandbox whose process namespace it shares; absent: it has one of its own. */
   readonly processesOf?: string;
   /** It shares the host's process or IPC namespace instead. */
@@ -93,6 +97,16 @@ export interface ContainerSpec {
   readonly terminationMessagePath?: string;
   /** `FallbackToLogsOnError`: where it left none and failed, the end of its log is taken. */
   readonly terminationMessagePolicy?: 'File' | 'FallbackToLogsOnError';
+}
+
+/** A file or directory of the node, mounted into a container. */
+export interface ContainerMount {
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+  readonly propagation?: 'HostToContainer' | 'Bidirectional';
+  /** A runtime that can't mount runs the container without it. */
+  readonly optional?: true;
 }
 
 /** What is left out is as the image and the runtime have it. */

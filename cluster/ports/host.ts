@@ -4,6 +4,7 @@
 import type { DnsEvent, DnsPort } from './dns.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
+import type { VolumeReply, VolumesPort } from './volumes.ts';
 
 /** A port's methods, and the events that its adapter delivers (`never` if it has none). */
 export interface HostContract<Port, Event> {
@@ -16,6 +17,7 @@ export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
+  readonly volumes: HostContract<VolumesPort, VolumeReply>;
 }
 
 export type HostPortName = keyof HostContracts;

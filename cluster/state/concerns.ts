@@ -5,6 +5,8 @@
 // a kubelet nor a routing table need look at.
 
 import { resources, serviceNameLabel } from '../objects/objects.ts';
+import { tokenKeysResource } from '../objects/service-account.ts';
+import { storage } from '../objects/storage.ts';
 import type { Pod } from '../objects/types.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
@@ -15,10 +17,14 @@ export interface Concerns {
   readonly pods: ReadonlyMap<string, readonly Change[]>;
   /** Node objects by name, with whether they are gone. */
   readonly nodes: ReadonlyMap<string, boolean>;
-  /** The namespaces in which a ConfigMap or a Secret is another now. */
+  /** The namespaces in which a ConfigMap, Secret, ServiceAccount or claim changed. */
   readonly references: ReadonlySet<string>;
   /** Services whose routes may be others now. */
   readonly services: ReadonlySet<ObjectKey>;
+  /** The names of the PersistentVolumes that changed. */
+  readonly volumes?: readonly string[];
+  /** Whether the keys that sign tokens changed. */
+  readonly tokenKeys?: boolean;
 }
 
 export const nobody: Concerns = {
@@ -27,13 +33,15 @@ export const nobody: Concerns = {
 
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
-  resources.endpointSlices,
+  resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {
   if (!changes.some(({ key }) => concerning.has(splitKey(key).resource))) return nobody;
   const pods = new Map<string, Change[]>(), nodes = new Map<string, boolean>();
   const references = new Set<string>(), services = new Set<ObjectKey>();
+  const volumes: string[] = [];
+  let tokenKeys = false;
   for (const change of changes) {
     const { resource, namespace, name } = splitKey(change.key);
     switch (resource) {
@@ -45,6 +53,9 @@ export function concernsOf(changes: readonly Change[]): Concerns {
         }
         break;
       case resources.nodes: nodes.set(name, change.type === 'DELETED'); break;
+      case storage.volumes: volumes.push(name); break;
+      case tokenKeysResource: tokenKeys = true; break;
+      case resources.serviceAccounts: case storage.claims:
       case resources.configMaps: case resources.secrets: references.add(namespace); break;
       case resources.services: services.add(change.key); break;
       case resources.endpointSlices:
@@ -56,7 +67,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       default:
     }
   }
-  return { pods, nodes, references, services };
+  return { pods, nodes, references, services, volumes, tokenKeys };
 }
 
 /** One that was deleted and made again within a snapshot may have been on another. */

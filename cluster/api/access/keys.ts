@@ -8,18 +8,19 @@
 import { p256 } from '@noble/curves/nist.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { objectKey, resourceName } from '../../ids.ts';
+import { objectKey } from '../../ids.ts';
 import { limits } from '../../limits.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
 import { updateOp } from '../../objects/objects.ts';
+import { tokenKeysResource } from '../../objects/service-account.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { decodeBase64url, encodeBase64url } from './base64url.ts';
 
 const tokenKeysName = 'service-accounts';
-export const tokenKeysResource = resourceName('_shoal/tokenkeys');
+export { tokenKeysResource };
 export const tokenKeysKey = objectKey(tokenKeysResource, '', tokenKeysName);
 
 export interface StoredKey {

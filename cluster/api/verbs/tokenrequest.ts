@@ -19,6 +19,8 @@ import { answered, decodeBelow } from '../write/write.ts';
 import { accountUserName, apiAudiences, issuer } from '../access/authenticate.ts';
 import { signToken } from '../access/jwt.ts';
 import { keyRingOf } from '../access/keys.ts';
+import type { SigningKey } from '../access/keys.ts';
+import type { State } from '../../state/state.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
@@ -65,6 +67,25 @@ export function requestToken(writing: Writing): ApiResult | Problem {
     status: { token, expirationTimestamp: rfc3339(nowWallMs + spec.expirationSeconds * 1000) },
   };
   return answered(respond(201, JSON.stringify(answer), form, warnings));
+}
+
+interface PodTokenRequest {
+  readonly pod: Pod;
+  readonly account: KubeObject;
+  /** Empty for the API's own audiences. */
+  readonly audience: string;
+  readonly expirationSeconds: number;
+  readonly key: SigningKey;
+}
+
+type Issuing = Pick<ApiContext, 'nowWallMs' | 'uid'>;
+
+/** The token of a projected volume, bound to its pod. */
+export function signPodToken(state: State, request: PodTokenRequest, context: Issuing): string {
+  const { pod: { metadata: { name, uid }, spec }, account, audience, expirationSeconds, key } = request;
+  const bound = withNode({ pod: { name, uid } }, state, spec.nodeName ?? '');
+  const audiences = audience === '' ? apiAudiences : [audience];
+  return signToken(claimsFor(account, bound, { audiences, expirationSeconds, boundObjectRef: null }, context), key);
 }
 
 /** What the body says of the account must be what the path says, if it says so. */
@@ -124,7 +145,10 @@ function boundTo({ state, route }: Writing, reference: Reference | null): Bound 
   }
   const own = { [what.claim]: { name, uid: found.metadata.uid } };
   const nodeName = what.kind === 'Pod' ? (found as Pod).spec.nodeName ?? '' : '';
-  if (nodeName === '') return own;
+  return nodeName === '' ? own : withNode(own, state, nodeName);
+}
+
+function withNode(own: Bound, state: State, nodeName: string): Bound {
   const node = get<Node>(state, objectKey(resources.nodes, '', nodeName));
   return { ...own, node: { name: nodeName, ...node === null ? {} : { uid: node.metadata.uid } } };
 }
@@ -139,7 +163,7 @@ const boundKinds = [
 const extendedFrom = 3_607, extendedSeconds = 365 * 24 * 3_600;
 
 function claimsFor(
-  { metadata }: KubeObject, bound: Bound, { audiences, expirationSeconds }: Spec, context: ApiContext,
+  { metadata }: KubeObject, bound: Bound, { audiences, expirationSeconds }: Spec, context: Issuing,
 ): JsonObject {
   const now = Math.floor(context.nowWallMs / 1000), { namespace = '', name, uid } = metadata;
   const extended = bound['pod'] !== undefined && expirationSeconds === extendedFrom

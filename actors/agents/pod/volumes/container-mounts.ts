@@ -1,0 +1,69 @@
+// Decides what a container mounts, given its pod's prepared volumes.
+
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { descendingPathErrors, mountTarget } from '../../../../cluster/objects/volumes.ts';
+import type { VolumeMount } from '../../../../cluster/objects/volumes.ts';
+import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts';
+import type { SubPathCall } from '../../../../cluster/ports/volumes.ts';
+import { expand } from '../env.ts';
+import type { VolumeStatus } from './pod-volumes.ts';
+import { allContainers } from './types/mounts.ts';
+import type { Unavailable } from './types/volume-type.ts';
+import { etcPaths } from './wanted.ts';
+
+export interface MountPlan {
+  readonly mounts: readonly ContainerMount[];
+  /** Mounts whose source comes from the reply to `call`. */
+  readonly subPaths: readonly SubPathMount[];
+}
+
+interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
+
+export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus): MountPlan | Unavailable {
+  const declared = allContainers(pod).find(({ name }) => name === spec.name)?.volumeMounts ?? [];
+  const mounts: ContainerMount[] = [];
+  const subPaths: SubPathMount[] = [];
+  for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status)].entries()) {
+    const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
+    const volume = status.prepared.get(name);
+    if (volume === undefined) {
+      return { error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"` };
+    }
+    const mount: ContainerMount = {
+      source: volume.path, target: mountTarget(mountPath), readOnly: readOnly || volume.readOnly,
+      ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
+      ...volume.optional ? { optional: true } : {},
+    };
+    const subPath = subPathOf(volumeMount, spec);
+    if (typeof subPath !== 'string') return subPath;
+    if (subPath === '') {
+      mounts.push(mount);
+    } else {
+      const id = { pod: pod.metadata.uid, name: `${spec.name}.${index}` };
+      subPaths.push({ volume: name, mount, call: { call: 'sub-path', ...id, volumePath: volume.path, subPath } });
+    }
+  }
+  return { mounts, subPaths };
+}
+
+/** A container that mounts its own /etc/hosts or /etc/resolv.conf keeps it. */
+function etcMounts(declared: readonly VolumeMount[], spec: ContainerSpec, status: VolumeStatus): VolumeMount[] {
+  return etcPaths
+    .filter((path) => status.prepared.has(path) || status.errors.has(path))
+    .filter((path) => !declared.some(({ mountPath }) => mountTarget(mountPath) === path))
+    .map((path) => ({ name: path, mountPath: path, readOnly: spec.security?.readOnlyRoot === true }));
+}
+
+function subPathOf({ subPath = '', subPathExpr }: VolumeMount, { env }: ContainerSpec): string | Unavailable {
+  if (!subPathExpr) return subPath;
+  const missing = new Set<string>();
+  const path = expand(subPathExpr, (variable) => {
+    const value = env.find(({ name }) => name === variable)?.value;
+    if (!value) missing.add(variable);
+    return value;
+  });
+  if (missing.size > 0) return { error: `missing value for ${[...missing].sort().join(', ')}` };
+  const [problem] = descendingPathErrors(path);
+  // Quote the expression, because its variables may hold secrets.
+  return problem === undefined ? path : { error: `the value of subPathExpr "${subPathExpr}" ${problem}` };
+}

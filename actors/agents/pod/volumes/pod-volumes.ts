@@ -1,0 +1,134 @@
+// Sets up one pod's volumes and keeps their contents current. A volume whose update fails keeps its last contents.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import type { VolumeReply } from '../../../../cluster/ports/volumes.ts';
+import type { Recorder } from '../../../recorder.ts';
+import { startRoot } from '../../../root.ts';
+import type { PeerServices } from '../../../services.ts';
+import { nodeDns } from '../../dns/node-dns.ts';
+import { callEach } from './calls.ts';
+import { syncMachine } from './sync-machine.ts';
+import { createTokenSource } from './tokens.ts';
+import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
+import type { Wanted } from './wanted.ts';
+
+export interface PodVolumes {
+  pod(): Pod;
+  /** Calls `ready` once every volume is set up. Replaces an earlier callback. */
+  whenReady(ready: () => void): void;
+  /** Syncs for a container that is about to be created. `done` is called even if the sync fails or is stopped. */
+  prepare(pod: Pod, podIP: string, done: (status: VolumeStatus) => void): void;
+  /** The pod, or an object that it may refer to, changed. */
+  changed(pod?: Pod): void;
+  /** Makes the next sync repeat its calls, in case something on the node removed the files. */
+  invalidate(): void;
+  stop(): void;
+}
+
+export interface Prepared extends Wanted { readonly path: string }
+
+/** Both maps are keyed by `Wanted.name`. */
+export interface VolumeStatus {
+  readonly prepared: ReadonlyMap<string, Prepared>;
+  readonly errors: ReadonlyMap<string, string>;
+}
+
+export function createPodVolumes(services: PeerServices, recorder: Recorder, initial: Pod): PodVolumes {
+  const prepared = new Map<string, Prepared>();
+  const errors = new Map<string, string>();
+  /** What may differ on the node from its entry in `prepared`. */
+  const stale = new Set<string>();
+  const warned = new Set<string>();
+  const tokens = createTokenSource(services, warnOnce);
+  const awaitingSync: ((status: VolumeStatus) => void)[] = [];
+  let pod = initial;
+  let podIP = pod.status?.podIP;
+  let onReady: (() => void) | null = null;
+  let stopped = false;
+  const id = `volumes/${pod.metadata.namespace}/${pod.metadata.name}/${pod.metadata.uid}`;
+  const actor = startRoot(syncMachine, { id, clock: services.clock, input: { sync } });
+
+  function sync(): void {
+    const waiters = awaitingSync.splice(0);
+    errors.clear();
+    const due = wanted().filter(({ name, call }) => stale.has(name) || !sameContent(call, prepared.get(name)?.call));
+    callEach(services, due, record, () => {
+      for (const done of waiters) done({ prepared, errors });
+      actor.send({ type: errors.size === 0 ? 'synced' : 'failed' });
+      notifyIfReady();
+    });
+  }
+
+  function wanted(): readonly Wanted[] {
+    const volumes = mountedVolumes(pod).flatMap((volume) => {
+      const result = wantedVolume({
+        pod, volume, state: services.state(), node: services.self, token: (projection) => tokens(pod, volume, projection),
+      });
+      if (!('error' in result)) return result;
+      fail(volume.name, result.error);
+      return [];
+    });
+    if (podIP === undefined) return volumes;
+    const dns = nodeDns(services);
+    return dns === null ? volumes : [...volumes, ...wantedEtcFiles(pod, podIP, dns, warnOnce)];
+  }
+
+  function record(request: Wanted, reply: VolumeReply): void {
+    if (stopped) return;
+    if (reply.ok) {
+      prepared.set(request.name, { ...request, path: reply.path ?? '' });
+      stale.delete(request.name);
+    } else {
+      stale.add(request.name);
+      fail(request.name, reply.message);
+    }
+  }
+
+  function fail(name: string, cause: string): void {
+    const message = `MountVolume.SetUp failed for volume "${name}" : ${cause}`;
+    errors.set(name, message);
+    if (pod.metadata.deletionTimestamp === undefined) recorder.event(pod, 'Warning', 'FailedMount', message);
+  }
+
+  function warnOnce(reason: string, message: string): void {
+    if (!warned.has(reason)) recorder.event(pod, 'Warning', reason, message);
+    warned.add(reason);
+  }
+
+  function notifyIfReady(): void {
+    if (onReady === null || !mountedVolumes(pod).every(({ name }) => prepared.has(name))) return;
+    const ready = onReady;
+    onReady = null;
+    ready();
+  }
+
+  function changed(latest = pod): void {
+    pod = latest;
+    actor.send({ type: 'changed' });
+  }
+
+  return {
+    pod: () => pod,
+    changed,
+    whenReady(ready) {
+      onReady = ready;
+      changed();
+    },
+    prepare(latest, address, done) {
+      podIP = address;
+      awaitingSync.push(done);
+      changed(latest);
+    },
+    invalidate() {
+      for (const name of prepared.keys()) stale.add(name);
+    },
+    stop() {
+      stopped = true;
+      onReady = null;
+      actor.stop();
+      prepared.clear();
+      for (const done of awaitingSync.splice(0)) done({ prepared, errors });
+    },
+  };
+}

@@ -1,0 +1,65 @@
+// persistentVolumeClaim and ephemeral: the PersistentVolume that a claim is bound to.
+
+import { objectKey } from '../../../../../cluster/ids.ts';
+import { matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
+import { controllerOf, resources } from '../../../../../cluster/objects/objects.ts';
+import {
+  claimKey, ephemeralClaimName, isClaimBound, localVolumeOf, volumeKey,
+} from '../../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+import type { Node } from '../../../../../cluster/objects/types.ts';
+import { get } from '../../../../../cluster/state/query.ts';
+import { hostPath } from './host-path.ts';
+import { nfs } from './nfs.ts';
+import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
+
+export const persistentVolumeClaim: VolumeType<'persistentVolumeClaim'> = ({ claimName, readOnly }, context) => {
+  const volume = boundVolume(claimName, context);
+  const plan = 'error' in volume ? volume : planPersistentVolume(volume, context);
+  if ('error' in plan) {
+    return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
+  }
+  return readOnly || plan.readOnly ? { ...plan, readOnly: true, appliesFsGroup: false } : plan;
+};
+
+export const ephemeral: VolumeType<'ephemeral'> = (_, context) =>
+  persistentVolumeClaim({ claimName: ephemeralClaimName(context.pod, context.volume.name) }, context);
+
+function boundVolume(claimName: string, context: VolumeContext): PersistentVolume | Unavailable {
+  const { state, pod } = context;
+  const claim = get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, claimName));
+  if (claim === null) return { error: `persistentvolumeclaim "${claimName}" not found` };
+  if (context.volume.ephemeral !== undefined && controllerOf(claim)?.uid !== pod.metadata.uid) {
+    return { error: 'PVC was not created for this pod (pod is not owner)' };
+  }
+  if (!isClaimBound(claim)) return { error: 'PVC is not bound' };
+  const name = claim.spec.volumeName ?? '';
+  const volume = get<PersistentVolume>(state, volumeKey(name));
+  if (volume === null) return { error: `persistentvolume "${name}" not found` };
+  if (volume.spec.claimRef?.uid !== claim.metadata.uid) return { error: `volume "${name}" is bound to another claim` };
+  return volume;
+}
+
+function planPersistentVolume(volume: PersistentVolume, context: VolumeContext): VolumePlan | Unavailable {
+  const { spec, metadata: { name } } = volume;
+  if (spec.volumeMode === 'Block') return { error: `volume "${name}" has volumeMode Block, which Shoal can't mount` };
+  if (!isReachable(volume, context)) return { error: `the node affinity of volume "${name}" does not match this node` };
+  const { mountOptions = [] } = spec;
+  if (spec.nfs !== undefined) return nfs({ ...spec.nfs, mountOptions });
+  if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only nfs volumes support` };
+  if (spec.hostPath !== undefined) return hostPath(spec.hostPath);
+  if (spec.local !== undefined) return { ...hostPath({ path: spec.local.path, type: 'Directory' }), appliesFsGroup: true };
+  const local = localVolumeOf(volume);
+  if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
+  return { source: { kind: 'local', handle: local.handle }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
+}
+
+/** A pod with a nodeName bypasses the scheduler. It must not get an empty directory in place of another node's data. */
+function isReachable(volume: PersistentVolume, { state, node: { name } }: VolumeContext): boolean {
+  const local = localVolumeOf(volume);
+  if (local !== null) return local.node === name;
+  const required = volume.spec.nodeAffinity?.required;
+  if (required === undefined) return true;
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  return node !== null && matchesNodeSelector(required, node);
+}

@@ -1,0 +1,50 @@
+// Shared by the volume types whose files come from API objects.
+
+import { defaultFileMode, pathSegments } from '../../../../../cluster/objects/volumes.ts';
+import type { KeyProjection } from '../../../../../cluster/objects/volumes.ts';
+import type { VolumeFile } from '../../../../../cluster/ports/volumes.ts';
+import { nestedMountPoints } from './mounts.ts';
+import type { Unavailable, VolumeContext, VolumePlan } from './volume-type.ts';
+
+/** A file without a mode gets the volume's default. */
+export type ProjectedFile = Omit<VolumeFile, 'mode'> & { readonly mode?: number | undefined };
+export type Files = readonly ProjectedFile[] | Unavailable;
+type Content = Pick<VolumeFile, 'data' | 'encoding'>;
+
+/** Of two files with the same path, the later one wins. */
+export function filesPlan(
+  files: Files, options: { memory: boolean; defaultMode: number | undefined }, { pod, volume }: VolumeContext,
+): VolumePlan | Unavailable {
+  if ('error' in files) return files;
+  const { memory, defaultMode = defaultFileMode } = options;
+  const byPath = new Map<string, VolumeFile>();
+  for (const file of files) {
+    const path = pathSegments(file.path).join('/');
+    byPath.set(path, { ...file, path, mode: file.mode ?? defaultMode });
+  }
+  return {
+    source: { kind: 'files', memory, files: [...byPath.values()], mountPoints: nestedMountPoints(pod, volume.name) },
+    readOnly: true,
+    appliesFsGroup: true,
+  };
+}
+
+export function contentsOf(
+  values: Readonly<Record<string, string>> | undefined, encoding: Content['encoding'],
+): [string, Content][] {
+  return Object.entries(values ?? {}).map(([key, data]) => [key, { data, encoding }]);
+}
+
+/** One file for each of the projection's items, or for every key if it lists none. */
+export function selectKeys(contents: [string, Content][], projection: KeyProjection, missingKey: string): Files {
+  const { items = [], optional = false } = projection;
+  if (items.length === 0) return contents.map(([path, content]) => ({ path, ...content }));
+  const byKey = new Map(contents);
+  const files: ProjectedFile[] = [];
+  for (const { key, path, mode } of items) {
+    const content = byKey.get(key);
+    if (content !== undefined) files.push({ path, mode, ...content });
+    else if (!optional) return { error: `${missingKey}: ${key}` };
+  }
+  return files;
+}

@@ -1,0 +1,144 @@
+// The kubelet's entry point to volumes: sets them up for pods, mounts them into containers and removes them.
+
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
+import type { ContainerSpec } from '../../../../cluster/ports.ts';
+import type { Concerns } from '../../../../cluster/state/concerns.ts';
+import type { Recorder } from '../../../recorder.ts';
+import type { PeerServices, RuntimeResult } from '../../../services.ts';
+import { nodeDns } from '../../dns/node-dns.ts';
+import { callEach, callVolumes, hasVolumesPort } from './calls.ts';
+import { planMounts } from './container-mounts.ts';
+import type { MountPlan } from './container-mounts.ts';
+import { createPodVolumes } from './pod-volumes.ts';
+import type { PodVolumes } from './pod-volumes.ts';
+import { mountedVolumes } from './wanted.ts';
+
+/** Callbacks are called synchronously if there is nothing to wait for. */
+export interface VolumeManager {
+  /** Retries until every volume is set up, then calls `ready` and keeps the volumes current. */
+  setUp(pod: Pod, ready: () => void): void;
+  /** Adds the container's mounts to its spec and creates it in the runtime. */
+  createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
+  /** Call once none of the pod's containers will run again. If it fails, `sweep` retries. */
+  tearDown(uid: string, done: () => void): void;
+  /** Removes leftovers, except those of pods that are set up or that `keep` names. */
+  sweep(keep: (uid: string) => boolean): void;
+  /** The space that the pod's emptyDir volumes use, by name. */
+  measure(uid: string, done: (bytes: Readonly<Record<string, number>>) => void): void;
+  changes(concerns: Concerns): void;
+  stop(): void;
+}
+
+export function createVolumeManager(services: PeerServices, recorder: Recorder): VolumeManager {
+  const active = new Map<string, PodVolumes>();
+  /** Pods with files on the node, from an earlier run of the peer or a failed tear-down. */
+  const leftovers = new Set<string>();
+  let listed = !hasVolumesPort(services);
+
+  /** Without the port, a pod runs without its automatic token rather than not at all. */
+  const needsVolumes = (pod: Pod): boolean =>
+    mountedVolumes(pod).some((volume) => hasVolumesPort(services) || !isApiAccessVolume(volume));
+  const writesEtcFiles = (): boolean => hasVolumesPort(services) && nodeDns(services) !== null;
+
+  function volumesOf(pod: Pod): PodVolumes {
+    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod);
+    active.set(pod.metadata.uid, volumes);
+    return volumes;
+  }
+
+  function tearDown(uid: string, done: () => void): void {
+    const volumes = active.get(uid);
+    const isLeftover = leftovers.delete(uid);
+    if (volumes === undefined && !isLeftover) return done();
+    active.delete(uid);
+    volumes?.stop();
+    callVolumes(services, { call: 'tear-down', pod: uid }, (reply) => {
+      if (!reply.ok && hasVolumesPort(services)) {
+        leftovers.add(uid);
+        services.trace('volumes', 'tear-down-failed', { uid, message: reply.message });
+        if (volumes !== undefined) recorder.event(volumes.pod(), 'Warning', 'FailedUnmount', reply.message);
+      }
+      done();
+    });
+  }
+
+  function sweep(keep: (uid: string) => boolean): void {
+    for (const uid of [...leftovers].sort()) {
+      if (!active.has(uid) && !keep(uid)) tearDown(uid, () => {});
+    }
+    if (listed) return;
+    listed = true;
+    callVolumes(services, { call: 'list' }, (reply) => {
+      listed = reply.ok;
+      if (!reply.ok) return;
+      for (const uid of reply.pods ?? []) leftovers.add(uid);
+      sweep(keep);
+    });
+  }
+
+  return {
+    tearDown,
+    sweep,
+    setUp(pod, ready) {
+      if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready);
+      // An adopted pod's resolv.conf has to stay current too.
+      if (pod.status?.podIP !== undefined && writesEtcFiles()) volumesOf(pod).changed();
+      ready();
+    },
+    createContainer(pod, podIP, spec, done) {
+      if (!needsVolumes(pod) && !writesEtcFiles()) {
+        return services.runtime({ call: 'create-container', container: spec }, done);
+      }
+      const volumes = volumesOf(pod);
+      volumes.prepare(pod, podIP, (status) => {
+        if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
+        const plan = planMounts(pod, spec, status);
+        if ('error' in plan) return done(configError(plan.error));
+        createWithMounts(services, spec, plan, (result) => {
+          if (!result.ok) volumes.invalidate();
+          done(result);
+        });
+      });
+    },
+    measure(uid, done) {
+      const volumes = active.get(uid)?.pod().spec.volumes ?? [];
+      const names = volumes.filter(({ emptyDir }) => emptyDir !== undefined).map(({ name }) => name);
+      if (names.length === 0) return done({});
+      callVolumes(services, { call: 'measure', pod: uid, names }, (reply) => done(reply.ok ? reply.bytes ?? {} : {}));
+    },
+    changes({ pods, references, tokenKeys }) {
+      for (const { object } of pods.get(services.self.name) ?? []) {
+        const pod = object as Pod;
+        if (pod.spec.volumes !== undefined) active.get(pod.metadata.uid)?.changed(pod);
+      }
+      if (references.size === 0 && !tokenKeys) return;
+      for (const volumes of active.values()) {
+        const { metadata, spec } = volumes.pod();
+        if (spec.volumes !== undefined && (tokenKeys || references.has(metadata.namespace ?? ''))) volumes.changed();
+      }
+    },
+    stop() {
+      const all = [...active.values()];
+      active.clear();
+      for (const volumes of all) volumes.stop();
+    },
+  };
+}
+
+function createWithMounts(
+  services: PeerServices, spec: ContainerSpec, plan: MountPlan, done: (result: RuntimeResult) => void,
+): void {
+  const mounts = [...plan.mounts];
+  let error: string | null = null;
+  callEach(services, plan.subPaths, ({ volume, mount }, reply) => {
+    if (reply.ok) mounts.push({ ...mount, source: reply.path ?? '' });
+    else error ??= `failed to prepare subPath for volumeMount "${volume}" of container "${spec.name}": ${reply.message}`;
+  }, () => {
+    if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts } }, done);
+    else done(configError(error));
+  });
+}
+
+const configError = (message: string): RuntimeResult =>
+  ({ ok: false, failure: { reason: 'CreateContainerConfigError', message, retry: true } });

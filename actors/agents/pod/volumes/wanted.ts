@@ -1,0 +1,56 @@
+// Decides what a pod needs on its node: the volumes that its containers mount, and its files in /etc.
+
+import type { PodDnsSpec } from '../../../../cluster/objects/pod-dns.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
+import type { Volume } from '../../../../cluster/objects/volumes.ts';
+import type { NodeDns } from '../../../../cluster/ports/dns.ts';
+import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
+import { podHostsFile, podResolvConf } from '../../dns/pod-files.ts';
+import { planVolume } from './types/list.ts';
+import { allContainers } from './types/mounts.ts';
+import type { Unavailable, VolumeContext } from './types/volume-type.ts';
+
+export interface Wanted {
+  /** A volume's name, or the path of a file in /etc. */
+  readonly name: string;
+  readonly call: VolumeCall;
+  readonly readOnly: boolean;
+  /** The pod's author did not ask for it, so a runtime that can't mount may leave it out. */
+  readonly optional: boolean;
+}
+
+export const etcPaths = ['/etc/hosts', '/etc/resolv.conf'] as const;
+
+export function mountedVolumes(pod: Pod): readonly Volume[] {
+  if (pod.spec.volumes === undefined) return [];
+  const names = new Set(allContainers(pod).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)));
+  return pod.spec.volumes.filter(({ name }) => names.has(name));
+}
+
+export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
+  const plan = planVolume(context);
+  if ('error' in plan) return plan;
+  const { pod, volume } = context;
+  const { fsGroup: id, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
+  const ownership = id !== undefined && plan.appliesFsGroup
+    ? { fsGroup: { id, onRootMismatch: fsGroupChangePolicy === 'OnRootMismatch' } } : {};
+  return {
+    name: volume.name,
+    call: { call: 'set-up', pod: pod.metadata.uid, name: volume.name, source: plan.source, ...ownership },
+    readOnly: plan.readOnly,
+    optional: isApiAccessVolume(volume),
+  };
+}
+
+export function wantedEtcFiles(
+  pod: Pod, podIP: string, node: NodeDns, warn: (reason: string, message: string) => void,
+): readonly Wanted[] {
+  const file = (name: string, text: string, optional: boolean): Wanted =>
+    ({ name: `/etc/${name}`, call: { call: 'write-file', pod: pod.metadata.uid, name, text }, readOnly: false, optional });
+  const { hostAliases = [], dnsConfig = {} }: PodDnsSpec = pod.spec;
+  const hosts = file('hosts', podHostsFile(pod, podIP, node), hostAliases.length === 0);
+  const { text, warnings } = podResolvConf(pod, node);
+  for (const { reason, message } of warnings) warn(reason, message);
+  return text === null ? [hosts] : [hosts, file('resolv.conf', text, Object.keys(dnsConfig).length === 0)];
+}

@@ -1,0 +1,85 @@
+// The volumes port: the files and mounts on a node that its containers mount.
+
+/**
+ * Every call gets one reply and is safe to repeat. Calls about one pod run in the order in which they were made.
+ * What they create outlives the peer; what they keep in memory doesn't outlive a reboot.
+ */
+export interface VolumesPort {
+  call(op: string, call: VolumeCall): void;
+}
+
+/** `pod` is the pod's uid. */
+export type VolumeCall =
+  | SetUpCall
+  | SubPathCall
+  /** Writes a file such as /etc/hosts, in place so that containers that mount it see the change. Replies with `path`. */
+  | { readonly call: 'write-file'; readonly pod: string; readonly name: string; readonly text: string }
+  /** Replies with `bytes`: the space that each of these `empty` volumes takes up. */
+  | { readonly call: 'measure'; readonly pod: string; readonly names: readonly string[] }
+  /** Removes all that belongs to the pod. Never touches the data of a `host`, `nfs` or `local` volume. */
+  | { readonly call: 'tear-down'; readonly pod: string }
+  /** Replies with `pods`: those that have something to tear down, sorted. */
+  | { readonly call: 'list' }
+  /** The only call that deletes a claim's data. */
+  | { readonly call: 'delete-local'; readonly handle: string };
+
+/** Creates a volume or brings it up to date. Replies with its `path` on the node. */
+export interface SetUpCall {
+  readonly call: 'set-up';
+  readonly pod: string;
+  readonly name: string;
+  readonly source: VolumeSource;
+  readonly fsGroup?: FsGroup;
+}
+
+/** Replies with a `path` for a file or directory inside a volume, creating a missing directory. Fails if it leads out. */
+export interface SubPathCall {
+  readonly call: 'sub-path';
+  readonly pod: string;
+  /** Identifies the mount within the pod. */
+  readonly name: string;
+  readonly volumePath: string;
+  readonly subPath: string;
+}
+
+export type VolumeSource =
+  /** `shared`: containers propagate mounts through it. */
+  | { readonly kind: 'empty'; readonly memory: boolean; readonly sizeBytes?: number; readonly shared?: boolean }
+  | FilesSource
+  /** `type` is that of a hostPath volume. */
+  | { readonly kind: 'host'; readonly path: string; readonly type: string }
+  | { readonly kind: 'nfs'; readonly server: string; readonly path: string; readonly options: readonly string[] }
+  /** A directory of the built-in provisioner, created on first use. */
+  | { readonly kind: 'local'; readonly handle: string };
+
+/** Files that are replaced together, atomically. */
+export interface FilesSource {
+  readonly kind: 'files';
+  readonly memory: boolean;
+  readonly files: readonly VolumeFile[];
+  /** Directories on which other volumes are mounted. A runtime can't create them in a read-only mount. */
+  readonly mountPoints?: readonly string[];
+}
+
+export interface VolumeFile {
+  readonly path: string;
+  readonly data: string;
+  readonly encoding: 'utf8' | 'base64';
+  readonly mode: number;
+  readonly owner?: number;
+}
+
+/** The group that gets access to the volume's files. */
+export interface FsGroup {
+  readonly id: number;
+  /** Skip the files if the volume's root already has the right group and mode. */
+  readonly onRootMismatch: boolean;
+}
+
+export interface VolumeResult {
+  readonly path?: string;
+  readonly pods?: readonly string[];
+  readonly bytes?: Readonly<Record<string, number>>;
+}
+
+export type VolumeReply = (VolumeResult & { readonly ok: true }) | { readonly ok: false; readonly message: string };

@@ -1,0 +1,80 @@
+// Works on directory trees that a running container can change at any moment, without following its symbolic links.
+
+import { constants } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { lstat, open, readdir } from 'node:fs/promises';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+
+/** `path` keeps leading to the same file, even if that is renamed or replaced by a link. */
+export interface Pinned {
+  readonly path: string;
+  readonly stats: Stats;
+}
+
+/** Linux's O_PATH, which Node doesn't export. It opens any kind of file without reading it. */
+const pathOnly = 0o10000000;
+
+/** Only Linux can pin a file. Elsewhere `use` gets the plain path. */
+export async function withPinned<T>(path: string | Buffer, use: (file: Pinned) => Promise<T>): Promise<T> {
+  if (process.platform !== 'linux') return use({ path: path.toString(), stats: await lstat(path) });
+  const handle = await open(path, pathOnly | constants.O_NOFOLLOW);
+  try {
+    return await use({ path: `/proc/${process.pid}/fd/${handle.fd}`, stats: await handle.stat() });
+  } finally {
+    await handle.close();
+  }
+}
+
+/** The paths in a directory. They are bytes, because file names need not be UTF-8. */
+export async function entriesOf({ path, stats }: Pinned): Promise<Buffer[]> {
+  const names = stats.isDirectory() ? await readdir(path, 'buffer') : [];
+  return names.map((name) => Buffer.concat([Buffer.from(`${path}/`), name]));
+}
+
+export interface Visitor {
+  before?(file: Pinned): Promise<void> | void;
+  /** Called after a directory's entries have been visited. */
+  after?(file: Pinned): Promise<void> | void;
+}
+
+/** Skips links, other file systems, files that vanish and directories that this user may not read. */
+export async function walk(root: string, visitor: Visitor): Promise<void> {
+  let device: number | undefined;
+  async function visit(path: string | Buffer, depth: number): Promise<void> {
+    if (depth > volumeLimits.directoryDepthMax) {
+      throw new Error(`${root} has more than ${volumeLimits.directoryDepthMax} levels of directories`);
+    }
+    await ignoring(['ENOENT', 'EACCES'], withPinned(path, async (file) => {
+      device ??= file.stats.dev;
+      if (file.stats.isSymbolicLink() || file.stats.dev !== device) return;
+      await visitor.before?.(file);
+      for (const entry of await entriesOf(file)) await visit(entry, depth + 1);
+      await visitor.after?.(file);
+    }));
+  }
+  await visit(root, 0);
+}
+
+export async function usedBytes(root: string): Promise<number> {
+  const linked = new Set<number>();
+  let bytes = 0;
+  await walk(root, {
+    before({ stats }) {
+      if (!linked.has(stats.ino)) bytes += stats.blocks * 512;
+      if (stats.isFile() && stats.nlink > 1) linked.add(stats.ino);
+    },
+  });
+  return bytes;
+}
+
+export const exists = async (path: string): Promise<boolean> => await ignoring(['ENOENT'], lstat(path)) !== null;
+
+/** Resolves to null if `work` fails with one of these error codes. */
+export async function ignoring<T>(codes: readonly string[], work: Promise<T>): Promise<T | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (codes.includes((error as NodeJS.ErrnoException).code ?? '')) return null;
+    throw error;
+  }
+}

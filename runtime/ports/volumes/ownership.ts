@@ -1,0 +1,34 @@
+// Gives a pod's user and fsGroup access to files. A peer without root can't give files away, so it opens them to all
+// of the pod's users instead.
+
+import { chmod, chown, stat } from 'node:fs/promises';
+import type { FsGroup } from '../../../cluster/ports/volumes.ts';
+import { ignoring, walk } from './file-tree.ts';
+
+const fileBits = 0o660;
+/** Includes setgid, so that new files inherit the group. */
+const directoryBits = 0o2770;
+
+export async function applyFsGroup(root: string, { id, onRootMismatch }: FsGroup): Promise<void> {
+  const { gid, mode } = await stat(root);
+  if (onRootMismatch && gid === id && (mode & directoryBits) === directoryBits) return;
+  // The root changes last, so that OnRootMismatch resumes an interrupted walk.
+  await walk(root, {
+    async after({ path, stats }) {
+      const wanted = (stats.mode & 0o7777) | (stats.isDirectory() ? directoryBits : fileBits);
+      if (stats.gid === id && (stats.mode & 0o7777) === wanted) return;
+      if (await changeOwner(path, -1, id)) await chmod(path, wanted);
+    },
+  });
+}
+
+export async function setFileAccess(path: string, mode: number, owner = -1, group = -1): Promise<void> {
+  const wanted = group === -1 ? mode : mode | 0o440;
+  const owned = await changeOwner(path, owner, group);
+  await chmod(path, owned ? wanted : wanted | ((wanted & 0o500) >> 6));
+}
+
+/** EINVAL means that the id is outside this user namespace. */
+async function changeOwner(path: string, owner: number, group: number): Promise<boolean> {
+  return await ignoring(['EPERM', 'EINVAL'], chown(path, owner, group)) !== null;
+}

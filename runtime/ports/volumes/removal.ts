@@ -1,0 +1,43 @@
+// Deletes volumes. Deletion never crosses a mount point and never follows a link.
+
+import { chmod, lstat, rmdir, unlink } from 'node:fs/promises';
+import { entriesOf, ignoring, withPinned } from './file-tree.ts';
+import { mountsWithin, unmountWithin } from './mounts.ts';
+import type { NodeStorage } from './node-storage.ts';
+
+export async function tearDownPod(storage: NodeStorage, pod: string): Promise<void> {
+  const memory = await storage.findMemory(pod);
+  // The pod's directory goes last, because `list` finds the pod by it.
+  const directories = [...memory === null ? [] : [memory], storage.podPath(pod)];
+  for (const directory of directories) await unmountWithin(directory);
+  for (const directory of directories) await removeTree(storage, directory);
+}
+
+/** Shoal mounts nothing in a claim's directory, so a mount there is someone else's and stops the deletion. */
+export const deleteLocalVolume = (storage: NodeStorage, handle: string): Promise<void> =>
+  removeTree(storage, storage.localPath(handle));
+
+async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
+  const [mounted] = await mountsWithin(root);
+  if (mounted !== undefined) throw new Error(`can't delete ${root} while ${mounted} is mounted; unmount it`);
+  if (await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root))) !== null) return;
+  // Containers create files as users that a peer without root has no power over.
+  if (engine === undefined) throw new Error(`can't delete ${root}: permission denied`);
+  await engine.erase(root);
+}
+
+/**
+ * Unlike `fs.rm`, this stays inside the tree if a directory turns into a link meanwhile. It also takes one file at a
+ * time, which leaves the thread pool free for the log's writes.
+ */
+async function remove(path: Buffer): Promise<void> {
+  const stats = await ignoring(['ENOENT'], lstat(path));
+  if (stats === null) return;
+  if (!stats.isDirectory()) return unlink(path);
+  await withPinned(path, async (directory) => {
+    if (!directory.stats.isDirectory()) return;
+    if ((directory.stats.mode & 0o700) !== 0o700) await chmod(directory.path, 0o700);
+    for (const entry of await entriesOf(directory)) await remove(entry);
+  });
+  await rmdir(path);
+}

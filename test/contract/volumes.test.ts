@@ -1,0 +1,190 @@
+// Both volumes adapters against the contract, and what only a real file system can show.
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createRandom } from '../../cluster/random.ts';
+import { createVolumes, removePodVolumes } from '../../runtime/ports/volumes.ts';
+import { mountsWithin, unmountWithin } from '../../runtime/ports/volumes/mounts.ts';
+import { createSimStorage } from '../../sim/ports/volumes.ts';
+import { clientOf, empty, files, volumesContract } from './volumes.ts';
+
+const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : null);
+const access = (path) => `${(fs.statSync(path).mode & 0o7777).toString(8)} ${fs.statSync(path).uid}:${fs.statSync(path).gid}`;
+const isTmpfs = (path) => fs.statfsSync(path).type === 0x01021994;
+const dirs = [];
+
+function realNode(options = {}) {
+  // The mount table escapes the space.
+  const dir = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'shoal volumes-')));
+  const hostPath = join(dir, 'host');
+  dirs.push(dir);
+  fs.mkdirSync(hostPath);
+  const open = (deliver) => createVolumes({ dir, deliver, log: () => {}, ...options });
+  return { dir, hostPath, open, read, write: fs.writeFileSync, volumes: clientOf(open) };
+}
+
+test.after.each(async () => {
+  for (const dir of dirs.splice(0)) {
+    await removePodVolumes({ dir, log: assert.unreachable });
+    await unmountWithin(dir);
+    fs.rmSync(dir, { recursive: true });
+  }
+});
+
+volumesContract(test, 'real', realNode);
+volumesContract(test, 'real, without mounts', () => realNode({ engine: { sees: async () => false } }));
+volumesContract(test, 'simulated', () => {
+  const storage = createSimStorage({
+    schedule: (_, work) => setImmediate(work), random: createRandom(1), faults: () => ({ failure: 0, delayMs: 0 }),
+  });
+  return {
+    open: storage.open, hostPath: '/srv',
+    read: (path) => storage.files.get(path) ?? null, write: (path, text) => storage.files.set(path, text),
+  };
+});
+
+const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
+if (!mayMount) console.log('skipping the tests of mounts and ownership: they need root');
+const rootTest = mayMount ? test : test.skip;
+
+test('a reader sees all of one version or all of the next', async () => {
+  const { volumes } = realNode();
+  const version = (n) => files({ first: `${n}`, 'sub/last': `${n}` });
+  const path = await volumes.setUp('config', version(0));
+  for (let n = 1; n <= 10; n += 1) {
+    const update = volumes.setUp('config', version(n));
+    do {
+      const seen = ['first', 'sub/last', 'first'].map((name) => fs.readFileSync(join(path, name), 'utf8')).map(Number);
+      assert.ok(n - 1 <= seen[0] && seen[0] <= seen[1] && seen[1] <= seen[2], String(seen));
+    } while (!await Promise.race([update, new Promise(setImmediate)]));
+  }
+  assert.equal(fs.readdirSync(path).sort().slice(1), ['..data', 'first', 'sub']);
+});
+
+test('files are rewritten if they are damaged, and not otherwise', async () => {
+  const { volumes } = realNode();
+  const source = files({ key: 'value' }, { mountPoints: ['conf.d/extra'] });
+  const path = await volumes.setUp('config', source);
+  const version = fs.readlinkSync(join(path, '..data'));
+  await volumes.setUp('config', source);
+  assert.is(fs.readlinkSync(join(path, '..data')), version);
+  fs.truncateSync(join(path, 'key'));
+  await volumes.setUp('config', source);
+  assert.equal([read(join(path, 'key')), fs.readdirSync(join(path, 'conf.d'))], ['value', ['extra']]);
+});
+
+test('links take neither a subPath nor a deletion out of the volume', async () => {
+  const { volumes, hostPath } = realNode();
+  fs.writeFileSync(join(hostPath, 'file'), 'kept');
+  for (const source of [empty, { kind: 'local', handle: 'pvc-1' }]) {
+    const path = await volumes.setUp('data', source);
+    fs.mkdirSync(join(path, 'inside'), 0o555);
+    const links = { absolute: hostPath, relative: '..', dangling: join(hostPath, 'new'), loop: 'loop', fine: 'inside' };
+    for (const [name, target] of Object.entries(links)) fs.symlinkSync(target, join(path, name));
+    for (const subPath of ['absolute', 'absolute/file', 'absolute/new/dir', 'relative', 'dangling', 'dangling/dir', 'loop']) {
+      assert.not.ok((await volumes.subPath(path, subPath)).ok, subPath);
+    }
+    assert.ok((await volumes.subPath(path, 'fine')).ok);
+    await volumes.tearDown();
+  }
+  await volumes.must({ call: 'delete-local', handle: 'pvc-1' });
+  assert.not.ok((await volumes.call({ call: 'delete-local', handle: '../host' })).ok);
+  assert.equal(fs.readdirSync(hostPath), ['file']);
+});
+
+test('hostPath types are checked, and create only what they promise', async () => {
+  const { volumes, hostPath } = realNode();
+  const cases = [
+    ['a/b', 'Directory', 'is not a directory'], ['a/b', 'FileOrCreate', 'ENOENT'], ['a/b', 'DirectoryOrCreate'],
+    ['a/b', 'File', 'is not a file'], ['a/f', 'FileOrCreate'], ['a/f', ''], ['a/f', 'Socket', 'is not a socket file'],
+    ['a/f', 'DirectoryOrCreate', 'is not a directory'], ['c', ''], ['c', 'Directory'],
+  ];
+  for (const [name, type, expected = 'ok'] of cases) {
+    const source = { kind: 'host', path: join(hostPath, name), type };
+    assert.match((await volumes.call({ call: 'set-up', pod: 'a', name: 'host', source })).message ?? 'ok', expected);
+  }
+});
+
+test('a peer that has to keep Secrets on disk says so once', async () => {
+  const lines = [];
+  const { volumes } = realNode({ engine: { sees: async () => false }, log: (line) => lines.push(line) });
+  for (const name of ['one', 'two']) await volumes.setUp(name, files({ key: '1' }, { memory: true }));
+  assert.equal(lines.map((line) => line.includes('are kept on disk')), [true]);
+});
+
+rootTest('memory volumes are on tmpfs, and stop at their size', async () => {
+  const { volumes, dir } = realNode();
+  assert.ok(isTmpfs(await volumes.setUp('secret', files({ key: '1' }, { memory: true }))));
+  const path = await volumes.setUp('cache', { kind: 'empty', memory: true, sizeBytes: 2 ** 20 });
+  assert.throws(() => fs.writeFileSync(join(path, 'big'), Buffer.alloc(2 ** 21)), /ENOSPC/);
+  await volumes.tearDown();
+  assert.equal(await mountsWithin(dir), []);
+});
+
+rootTest('a subPath keeps its directory when a link replaces that', async () => {
+  const { volumes, hostPath } = realNode();
+  const path = await volumes.setUp('data', empty);
+  const pinned = (await volumes.subPath(path, 'dir')).path;
+  fs.renameSync(join(path, 'dir'), join(path, 'moved'));
+  fs.symlinkSync(hostPath, join(path, 'dir'));
+  fs.writeFileSync(join(pinned, 'file'), 'inside');
+  assert.equal([read(join(path, 'moved/file')), fs.readdirSync(hostPath), access(pinned)], ['inside', [], '777 0:0']);
+});
+
+rootTest('clean-up never crosses a mount', async () => {
+  const { volumes, hostPath } = realNode();
+  fs.writeFileSync(join(hostPath, 'file'), 'kept');
+  for (const source of [{ ...empty, shared: true }, { kind: 'local', handle: 'pvc-1' }]) {
+    const point = join(await volumes.setUp(source.kind, source), 'mounted');
+    fs.mkdirSync(point);
+    execFileSync('mount', ['--bind', hostPath, point]);
+  }
+  await volumes.tearDown();
+  assert.match((await volumes.call({ call: 'delete-local', handle: 'pvc-1' })).message, 'is mounted; unmount it');
+  assert.equal([read(join(hostPath, 'file')), await volumes.pods()], ['kept', []]);
+});
+
+rootTest('fsGroup is applied once per pod, and follows no link', async () => {
+  const { volumes, hostPath } = realNode();
+  const local = { kind: 'local', handle: 'pvc-1' };
+  const fsGroup = { id: 999, onRootMismatch: false };
+  const path = await volumes.setUp('data', local);
+  const file = Buffer.from(`${path}/not-utf8-\xff`, 'latin1');
+  fs.writeFileSync(file, '', { mode: 0o600 });
+  fs.symlinkSync(hostPath, join(path, 'link'));
+  await volumes.setUp('data', local, { pod: 'b', fsGroup });
+  assert.equal([access(path), access(file), fs.statSync(hostPath).gid], ['2777 0:999', '660 0:999', 0]);
+  fs.chmodSync(file, 0o600);
+  await volumes.setUp('data', local, { pod: 'b', fsGroup });
+  await volumes.setUp('data', local, { pod: 'c', fsGroup: { ...fsGroup, onRootMismatch: true } });
+  assert.is(access(file), '600 0:999');
+
+  const token = { path: 'token', data: '', encoding: 'utf8', mode: 0o600, owner: 7 };
+  assert.is(access(`${await volumes.setUp('token', { ...files({}), files: [token] }, { fsGroup })}/token`), '640 7:999');
+  assert.is(access(await volumes.setUp('scratch', empty, { fsGroup })), '2777 0:999');
+});
+
+rootTest('an NFS export is mounted once, and keeps its data', async () => {
+  const { volumes, dir, hostPath } = realNode();
+  // Stands in for the kernel's NFS client: records its arguments and binds a local directory.
+  const { PATH } = process.env;
+  fs.writeFileSync(join(dir, 'mount'), `#!/bin/sh
+    PATH='${PATH}'; [ "$2" = nfs ] || exec mount "$@"
+    echo "$1 $2 $3 $4 $5 $6" >> '${dir}/calls'; exec mount --bind '${hostPath}' "$7"`, { mode: 0o755 });
+  process.env.PATH = `${dir}:${PATH}`;
+  try {
+    const source = { kind: 'nfs', server: '::1', path: '/export', options: ['hard', 'nfsvers=4.1'] };
+    await volumes.setUp('share', source);
+    fs.writeFileSync(join(await volumes.setUp('share', source), 'file'), 'kept');
+  } finally {
+    process.env.PATH = PATH;
+  }
+  await volumes.tearDown();
+  assert.equal([read(join(dir, 'calls')), read(join(hostPath, 'file'))], ['-t nfs -o hard,nfsvers=4.1 -- [::1]:/export\n', 'kept']);
+});
+
+test.run();
