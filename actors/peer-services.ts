@@ -15,6 +15,7 @@ export interface ServiceSources {
   readonly runtime: Pick<RuntimeCalls, 'call'>;
   readonly host: HostServices;
   readonly callouts: Callouts;
+  isStale(): boolean;
 }
 
 export function createServices(core: Core, clock: ActorClock, sources: ServiceSources): PeerServices {
@@ -28,6 +29,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     },
     clock, host, callouts,
     state: () => core.state,
+    isStale: sources.isStale,
     nowMs: core.now,
     wallMs: () => core.ports.clock.wallMs(),
     random: core.random,

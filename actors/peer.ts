@@ -82,7 +82,10 @@ export function createPeer(
     leading: (term) => leadership.lead(term),
     liveness,
     heartbeat: (peer) => leadership.liveness(peer),
-    node: () => ({ ...agents.kubelet.ready(), ...agents.kubelet.free() }),
+    node() {
+      const reason = config.hostProblem?.() ?? null;
+      return { ...reason === null ? agents.kubelet.ready() : { ready: false, reason }, ...agents.kubelet.free() };
+    },
     failed: stop,
   });
   const membership: Membership = createMembership(core, replication, recovery.log.snapshot.members, {
@@ -96,7 +99,9 @@ export function createPeer(
     stop,
   });
   const calls = { runtime: createRuntimeCalls(core), host: createHostCalls(core), callouts: createCallouts(core) };
-  const services = createServices(core, timers.actorClock, { replication, membership, ...calls });
+  const services = createServices(core, timers.actorClock, {
+    replication, membership, ...calls, isStale: () => phaseNow() !== 'running',
+  });
   const founding = createFounding(core, services);
   const agents = createAgents(services, replication.gossip.beatNow);
   const leadership = createLeadership(services, (term) => {
@@ -108,10 +113,11 @@ export function createPeer(
     runtimeMetrics: calls.runtime.families, leaderFigures: leadership.figures,
   });
   const catchUp = createCatchUp(core, replication, {
+    isolated: agents.start,
     caughtUp() {
       advance('caught-up');
       membership.joining.stop();
-      agents.start();
+      agents.caughtUp();
     },
     durable: () => lifecycle({ type: 'durable' }),
   });
@@ -132,7 +138,7 @@ export function createPeer(
     const isMember = membership.isOnRecord();
     if (isMember) advance('member');
     else if (config.join !== null) lifecycle({ type: 'joining', address: config.join.address });
-    else return stop('this peer is no member of a cluster, and was not told how to join one');
+    else return stop('this peer is not a member of a cluster; use `shoal join`');
     replication.start();
     if (isMember) catchUp.start();
     // A log that is not caught up may list only members that are gone by now. Joining again gets a current list.

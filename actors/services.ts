@@ -55,6 +55,11 @@ export interface PeerServices {
   };
   /** This peer's applied state; read only. It is a new value after each applied snapshot: do not keep it. */
   state(): State;
+  /**
+   * True until this peer has caught up with a leader for the first time since it started. Its state may then be
+   * older than what is on the node, so nothing may be deleted just because the state doesn't list it.
+   */
+  isStale?(): boolean;
   /** Monotonic milliseconds. */
   nowMs(): number;
   wallMs(): number;

@@ -78,6 +78,8 @@ export type JoinMessage =
   /** From somebody who was a member as of this revision, and has been alone since: is it one still? */
   | { readonly type: 'ask'; readonly revision: Revision }
   /** It is not, by a newer state. */
-  | { readonly type: 'stranger' };
+  | { readonly type: 'stranger' }
+  /** It is not, in a cluster that `shoal recover` has taken to this epoch. Older releases ignore this message. */
+  | { readonly type: 'recovered'; readonly epoch: number };
 
 export type { ObjectKey };

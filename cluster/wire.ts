@@ -85,7 +85,7 @@ const kinds = [
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
-  'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger',
+  'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
 ] as const satisfies readonly JoinMessage['type'][];
 
 function packMessage(m: PeerMessage): Plain {
@@ -258,6 +258,7 @@ function packJoin(m: JoinMessage): Plain {
     case 'refused': return [type, cut(m.reason), m.retry];
     case 'ask': return [type, m.revision];
     case 'stranger': return [type];
+    case 'recovered': return [type, m.epoch];
     default: return unreachable(m);
   }
 }
@@ -295,6 +296,7 @@ function readJoin(fields: Fields): JoinMessage {
       return { type, reason: fields.text('reason', limits.reasonLengthMax), retry: fields.flag('retry') };
     case 'ask': return { type, revision: revision(fields.integer('revision')) };
     case 'stranger': return { type };
+    case 'recovered': return { type, epoch: fields.integer('epoch') };
     default: return unreachable(type);
   }
 }

@@ -62,6 +62,7 @@ export function faultText(fault: Fault): string {
     case 'rot': return `rot ${fault.peer}: ${fault.where} at ${percent(fault.atPpm)}`;
     case 'misdirect': return `misdirect ${fault.peer}: to ${percent(fault.atPpm)}`;
     case 'wipe': return `wipe ${fault.peer}${fault.power ? ', and its containers die' : ''}`;
+    case 'restore': return `restore ${fault.peer} from a copy`;
     case 'clock-jump': return `clock-jump ${fault.peer}: ${fault.skewMs} ms`;
     case 'clock-rate': return `clock-rate ${fault.peer}: ${fault.driftPpm} ppm fast`;
     case 'runtime': return `runtime ${fault.peer}: ${wordsOf(fault.faults)}`;

@@ -8,8 +8,10 @@ import type { PeerServices } from '../services.ts';
 
 /** An agent implements only what it needs. Any of these can be called before `start`. */
 export interface Agent {
-  /** The state is complete enough to act on. Called once. */
+  /** Called once, when the state is caught up or, without a quorum, on the stored state (see `services.isStale`). */
   start?(): void;
+  /** The agent was started on the stored state, and that state has now caught up. */
+  caughtUp?(): void;
   /**
    * One log entry was applied. Entries that `concernsOf` maps to `nobody` are skipped. Prefer `concerns` to
    * scanning `changes`: the simulator computes it once for all peers.

@@ -15,6 +15,8 @@ export interface Agents {
   /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
   readonly kubelet: Kubelet;
   start(): void;
+  /** Starts the agents, or tells them that the state they started on is now current. */
+  caughtUp(): void;
   applied(applied: readonly Applied[]): void;
   /** A snapshot replaced the state; `changes` lead from the old state to the new one. */
   replaced(changes: readonly Change[]): void;
@@ -39,13 +41,20 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     readinessChanged();
   }
 
+  function start(): void {
+    if (started) return;
+    started = true;
+    for (const agent of agents) agent.start?.();
+    reviewReadiness();
+  }
+
   return {
     kubelet,
     reviewReadiness,
-    start() {
-      if (started) return;
-      started = true;
-      for (const agent of agents) agent.start?.();
+    start,
+    caughtUp() {
+      if (!started) return start();
+      for (const agent of agents) agent.caughtUp?.();
       reviewReadiness();
     },
     applied(applied) {

@@ -27,6 +27,10 @@ export interface PeerConfig {
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** How to get in, for a peer whose disk knows no cluster: through which door, with which token. */
   readonly join: { readonly address: string; readonly token: string } | null;
+  /** Addresses at which to look for members that are not where the log says. */
+  readonly peers?: readonly string[];
+  /** Why this host can't serve pods right now, or null. It makes the node NotReady. */
+  readonly hostProblem?: () => string | null;
   /** Objects that the founding peer puts into the new cluster's state: its CA, the first token keys. */
   readonly founding: readonly FoundingObject[];
   /** What `kubectl explain` says in words. */

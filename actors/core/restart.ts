@@ -9,15 +9,15 @@ import type { State } from '../../cluster/state/state.ts';
 import { incarnationFact } from './runs.ts';
 
 /**
- * Above all that the last run said: a refutation leaves at once, and a crash may come before it is on disk.
- * A peer with an empty disk may have had one before, under the same identity, and others remember its
- * incarnations and its commands: it begins at the time of day in milliseconds, for it neither starts nor
- * refutes rumours often enough to get ahead of it for long.
+ * An incarnation above any that this peer has used. A crash may have lost the last few refutations, hence the
+ * margin. A wiped or restored disk may have forgotten whole runs, hence the clock: incarnations grow far more slowly
+ * than one per millisecond.
  */
 export function incarnationAfter(recovery: DiskRecovery, wallMs: number): number {
   const before = Number(recovery.facts[incarnationFact] ?? 0);
-  if (Number.isSafeInteger(before) && before > 0) return before + limits.refutationsUnsyncedMax;
-  return Math.max(1, Math.floor(wallMs));
+  const byClock = Math.max(1, Math.floor(wallMs));
+  if (Number.isSafeInteger(before) && before > 0) return Math.max(byClock, before + limits.refutationsUnsyncedMax);
+  return byClock;
 }
 
 /** The state as of the disk's snapshot; the log brings it further. */

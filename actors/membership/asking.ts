@@ -7,11 +7,14 @@
 import type { Index, PeerId } from '../../cluster/ids.ts';
 import { revision } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
+import { epochOf } from '../../cluster/log/recover.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { Core } from '../core/core.ts';
 
 export interface Asking {
+  /** Asks this member now, unless another is being asked. */
+  ask(id: PeerId, address: string): void;
   dialled(address: string, peer: PeerId | null): void;
   disconnected(peer: PeerId): void;
   message(from: PeerId, message: JoinMessage): void;
@@ -29,6 +32,8 @@ export interface AskingHooks {
   changed(): void;
   /** This peer is no member any more. */
   removed(): void;
+  /** The member that was asked is in a recovered cluster that doesn't include this peer. */
+  recovered(epoch: number): void;
 }
 
 export function createAsking(core: Core, hooks: AskingHooks): Asking {
@@ -40,7 +45,12 @@ export function createAsking(core: Core, hooks: AskingHooks): Asking {
     const address = other?.addresses[0];
     if (other === undefined || address === undefined) return;
     turn += 1;
-    asked = { id: other.id, address };
+    ask(other.id, address);
+  }
+
+  function ask(id: PeerId, address: string): void {
+    if (asked !== null) return;
+    asked = { id, address };
     hooks.changed();
     core.arm('asking/over', limits.askTimeoutMs, over);
     core.ports.network.dial(address);
@@ -55,6 +65,7 @@ export function createAsking(core: Core, hooks: AskingHooks): Asking {
 
   core.arm('asking', limits.askIntervalMs, next);
   return {
+    ask,
     dialled(address, peer) {
       if (asked === null || address !== asked.address) return;
       if (peer !== asked.id) return over();
@@ -63,17 +74,22 @@ export function createAsking(core: Core, hooks: AskingHooks): Asking {
     disconnected(peer) { if (peer === asked?.id) over(); },
     message(from, message) {
       if (from !== asked?.id) return;
+      if (message.type === 'recovered') return hooks.recovered(message.epoch);
       over();
-      if (message.type === 'stranger') hooks.removed();
+      // While it has company, the log will tell. The other may be a restored copy that has gone its own way.
+      if (message.type === 'stranger' && hooks.lost().length > 0) hooks.removed();
     },
     asked: () => asked?.id ?? null,
   };
 }
 
-/** What a member says to somebody who asks; null: nothing that it could know better. */
-export function answerTo(core: Core, members: readonly LogMember[], from: PeerId,
-  message: Extract<JoinMessage, { type: 'ask' }>): JoinMessage | null {
-  if (members.some(({ id }) => id === from)) return { type: 'refused', reason: 'a member', retry: true };
-  const newer = members.length > 0 && core.state.revision > revision(message.revision);
-  return newer ? { type: 'stranger' } : null;
+/** What a member says to a peer that asks; nothing if it doesn't know better. */
+export function answersTo(core: Core, members: readonly LogMember[], from: PeerId,
+  message: Extract<JoinMessage, { type: 'ask' }>): JoinMessage[] {
+  if (members.some(({ id }) => id === from)) return [{ type: 'refused', reason: 'a member', retry: true }];
+  if (members.length === 0) return [];
+  const epoch = epochOf(core.state.term), answers: JoinMessage[] = [];
+  if (epoch > 0) answers.push({ type: 'recovered', epoch });
+  if (core.state.revision > revision(message.revision)) answers.push({ type: 'stranger' });
+  return answers;
 }

@@ -12,6 +12,8 @@ import type { Core } from '../core/core.ts';
 
 /** Why a peer stops that was taken out. */
 export const leftReason = 'left the cluster';
+/** Why a peer stops when it finds that `shoal recover` went on without it. */
+export const givenUpReason = 'the cluster was recovered without this peer';
 
 export interface Departures {
   /** The membership in force went from `before` to `next`. */

@@ -10,7 +10,7 @@ import type { Index, PeerId } from '../../cluster/ids.ts';
 import { createDoor, stepDoor, tokenFromSecret } from '../../cluster/join.ts';
 import type { DoorEffect, DoorEvent, JoinToken } from '../../cluster/join.ts';
 import { objectKey } from '../../cluster/ids.ts';
-import { nextChange, votersFor } from '../../cluster/log/voters.ts';
+import { isQuorate, nextChange, votersFor, withVoter } from '../../cluster/log/voters.ts';
 import type { CaughtUp } from '../../cluster/log/voters.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
@@ -19,10 +19,11 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { Secret } from '../../cluster/objects/types.ts';
 import { keptAddresses } from '../../cluster/wire/log.ts';
 import { get } from '../../cluster/state/query.ts';
-import { answerTo } from './asking.ts';
+import { answersTo } from './asking.ts';
 import type { RoleView } from '../replication/consensus.ts';
 import type { Core } from '../core/core.ts';
 import type { Replication } from '../replication/replication.ts';
+import { domainsOf } from '../replication/member-nodes.ts';
 import { createWishlist } from './wishlist.ts';
 import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
@@ -94,7 +95,8 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
         return consensus.feed({ type: 'propose-config', members: next });
       }
     }
-    const next = nextChange(members, live, caughtUp, core.self);
+    const next = withoutRolledBack(live)
+      ?? nextChange(members, live, caughtUp, core.self, domainsOf(core.state, members));
     if (next === null) return;
     const before = new Set(members.filter(({ voter }) => voter).map(({ id }) => id));
     const promoted = next.find(({ id, voter }) => voter && !before.has(id));
@@ -104,6 +106,17 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       asked = null;
     }
     consensus.feed({ type: 'propose-config', members: next });
+  }
+
+  /** Demotes a voter that has lost entries, so that it can't help elect a leader that lacks them too. */
+  function withoutRolledBack(live: ReadonlySet<PeerId>): LogMember[] | null {
+    const [peer] = consensus.rolledBack();
+    const voter = members.find(({ id }) => id === peer);
+    if (voter === undefined) return null;
+    const next = withVoter(members, voter, false);
+    if (!isQuorate(next, live)) return null;
+    restedMs.set(voter.id, core.now());
+    return next;
   }
 
   /**
@@ -210,12 +223,12 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   /** Once this peer knows all that was committed when the guest spoke. */
   function whenFresh(guest: PeerId, proceed: () => void): void {
     const later = (reason: string): void => hooks.sendJoin(guest, { type: 'refused', reason, retry: true });
-    if (confirming >= limits.doorHandshakesMax) return later('too many peers are joining through this door');
+    if (confirming >= limits.doorHandshakesMax) return later('too many peers are joining through this member');
     confirming += 1;
     hooks.fresh((fresh) => {
       confirming -= 1;
       if (fresh) proceed();
-      else later('no leader just now; try again');
+      else later('the cluster has no leader right now');
     });
   }
 
@@ -224,7 +237,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       return openDoor({
         type: 'refuse', peer, retry: false,
         reason: `the node name "${name}" is taken by another member; choose one with --name, `
-          + `or take that member out first: shoal leave ${name}`,
+          + `or remove that member first: shoal leave ${name}`,
       });
     }
     const member = { id: peer, name, addresses, voter: false };
@@ -257,8 +270,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     },
     joinMessage(from, message) {
       if (message.type !== 'ask') return openDoor({ type: 'message', from, message, sure: false });
-      const answer = committed ? answerTo(core, members, from, message) : null;
-      if (answer !== null) hooks.sendJoin(from, answer);
+      if (committed) for (const answer of answersTo(core, members, from, message)) hooks.sendJoin(from, answer);
     },
     message(from, message) {
       // Whoever asked asks again, and then whoever leads by then: it is not passed on.

@@ -1,19 +1,21 @@
 // The membership subsystem: joins a cluster, admits and removes others, and tells the network who they are.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import { epochOf } from '../../cluster/log/recover.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
 import { joinSenderOf, senderOf } from '../core/send.ts';
 import type { MembershipListener, Replication } from '../replication/replication.ts';
 import { createAsking } from './asking.ts';
-import { createDepartures, leftReason } from './departures.ts';
+import { createDepartures, givenUpReason, leftReason } from './departures.ts';
 import { createDirectory } from './directory.ts';
 import type { Directory } from './directory.ts';
 import { createJoining } from './joining.ts';
 import type { Joining } from './joining.ts';
 import { createMembers } from './members.ts';
 import type { Members } from './members.ts';
+import { createSearch } from './search.ts';
 import { obstacle } from './wishes.ts';
 
 export interface Membership
@@ -64,7 +66,11 @@ export function createMembership(
     knownTo: log.knownTo,
     changed: updateNetwork,
     removed,
+    recovered(epoch) {
+      if (epoch > epochOf(replication.term())) core.defer(() => hooks.stop(givenUpReason));
+    },
   });
+  const search = createSearch(core, directory, gossip, asking.ask);
   const joining = createJoining(core, {
     sendJoin,
     admitted(list, term, at) {
@@ -112,7 +118,7 @@ export function createMembership(
   function updateNetwork(): void {
     const asked = asking.asked();
     const peers = [...directory.list(), ...departures.list()].filter(({ id }) => id !== core.self && id !== asked);
-    core.ports.network.setMembers(peers.map((member) => ({ id: member.id, addresses: directory.addressesOf(member) })));
+    core.ports.network.setMembers(peers.map((member) => ({ ...member, addresses: directory.addressesOf(member) })));
   }
 
   return {
@@ -121,7 +127,10 @@ export function createMembership(
       committed: members.committed,
       replaced: members.replaced,
       role: members.role,
-      liveness: members.liveness,
+      liveness() {
+        members.liveness();
+        search.liveness();
+      },
       heard: members.heard,
       beat(peer, first) {
         directory.heartbeat(peer, core.now());
@@ -146,6 +155,7 @@ export function createMembership(
       if (!joining.message(from, message)) members.joinMessage(from, message);
     },
     dialled(address, peer, error) {
+      search.dialled(address, peer);
       asking.dialled(address, peer);
       joining.dialled(address, peer, error);
     },

@@ -3,6 +3,7 @@
 import { index } from '../../cluster/ids.ts';
 import type { Index } from '../../cluster/ids.ts';
 import type { Core } from '../core/core.ts';
+import { nodeOf } from './member-nodes.ts';
 import type { Replication } from './replication.ts';
 
 export interface CatchUp {
@@ -12,6 +13,8 @@ export interface CatchUp {
 }
 
 export interface CatchUpHooks {
+  /** No leader answers, but this peer has run before and has a state of its own. Repeats until one answers. */
+  isolated(): void;
   /** The state has applied everything that the leader had committed when it was asked. */
   caughtUp(): void;
   /** All of that is on this peer's disk too, so it will start as a member from now on. */
@@ -25,7 +28,11 @@ export function createCatchUp(core: Core, replication: Replication, hooks: Catch
 
   function start(): void {
     replication.reads.read((result) => {
-      if (result === 'stale') return core.arm('follow', retryMs, start);
+      if (result === 'stale') {
+        const hasRun = replication.log.isCaughtUp() && nodeOf(core.state, core.config.name) !== null;
+        if (hasRun && replication.reads.alone()) hooks.isolated();
+        return core.arm('follow', retryMs, start);
+      }
       replication.confirmed();
       awaitedOnDisk = index(core.state.revision);
       hooks.caughtUp();

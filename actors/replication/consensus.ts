@@ -10,6 +10,7 @@ import { limits } from '../../cluster/limits.ts';
 import { createLog, describe, step } from '../../cluster/log/log.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
 import { membersOf } from '../../cluster/log/record.ts';
+import { rolledBackVoters, silentVoters } from '../../cluster/log/replicate.ts';
 import { isCaughtUp } from '../../cluster/log/role.ts';
 import type {
   Entry, LogEffect, LogEvent, LogMember, LogRecovery, LogRole, SnapshotMeta,
@@ -62,6 +63,9 @@ export interface Consensus {
   readIndex(done: (index: Index | null) => void): void;
   disk(event: LogDiskEvent): void;
   describe(): LogDescription;
+  /** Known only on the leader: voters that lost entries and are being refilled, and voters that don't answer. */
+  rolledBack(): readonly PeerId[];
+  silent(): readonly PeerId[];
   /** Everything up to here is on this peer's own stable storage. */
   durable(): Index;
   /** The log has come as far as when a door let this peer in; before, it tells of times that are over. */
@@ -238,6 +242,8 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       }
     },
     describe: () => describe(log, core.now()),
+    rolledBack: () => rolledBackVoters(log),
+    silent: () => silentVoters(log),
     durable: () => log.durable.index,
     isCaughtUp: () => isCaughtUp(log),
     knownTo: () => toIndex(Math.max(core.state.revision, log.votesFrom)),

@@ -19,6 +19,7 @@ import { createCommands } from './commands.ts';
 import type { Commands } from './commands.ts';
 import { committedFact, createConsensus, joinedFact } from './consensus.ts';
 import type { Consensus, RoleView } from './consensus.ts';
+import { createLagTracker } from './lag.ts';
 import { createReads } from './reads.ts';
 import type { Reads } from './reads.ts';
 import { createRetiring } from './retiring.ts';
@@ -31,7 +32,7 @@ export type ReplicationMessage = Extract<PeerMessage,
   { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' }>;
 
 export interface Replication {
-  readonly log: Pick<Consensus, 'feed' | 'disk' | 'describe' | 'durable' | 'isCaughtUp' | 'knownTo'>;
+  readonly log: Pick<Consensus, 'feed' | 'disk' | 'describe' | 'durable' | 'isCaughtUp' | 'knownTo' | 'rolledBack'>;
   readonly gossip: Pick<Spread, 'liveness' | 'live' | 'heldBy' | 'ask' | 'beatNow'>;
   readonly commands: Pick<Commands, 'submit'>;
   readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;
@@ -93,6 +94,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   let target: PeerId | null = null;
   let leaderHeardMs: number | null = null;
 
+  const lag = createLagTracker();
   const consensus = createConsensus(core, recovery.log, {
     send,
     committed(entries, applied) {
@@ -123,6 +125,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       hooks.liveness(peer);
     },
     beat(peer, first) {
+      lag.heartbeat(peer, peer === core.self ? Math.min(core.state.revision, consensus.durable()) : spread.heldBy(peer),
+        core.now());
       hooks.membership().beat(peer, first);
       hooks.heartbeat(peer);
     },
@@ -187,6 +191,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   function heardFrom(peer: PeerId): void {
+    lag.heardFrom(peer);
     if (peer === view.leader) confirmed();
   }
 
@@ -236,6 +241,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       consensus.joined(`${at}/${inTerm}`);
     },
     setMembers(members) {
+      lag.retain(members);
       spread.members(members);
       reviewTarget();
     },
@@ -244,12 +250,19 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       heardFrom(batch.from);
       spread.feed(batch);
     },
-    disconnected: retiring.disconnected,
+    disconnected(peer) {
+      lag.disconnected(peer);
+      retiring.disconnected(peer);
+    },
     retire: retiring.begin,
     term: () => view.term,
     isCurrent: () => (view.ready ? consensus.describe().lease : (ageMs() ?? Infinity) <= limits.leaderHeardMsMax),
     unreachableVoters: unreachableNames,
-    status: (phase) =>
-      peerStatus(core, { ...consensus.describe(), leader: reachableLeader() }, phase, leaderHeardMs, spread.liveness),
+    status(phase) {
+      const failing = new Set([...consensus.rolledBack(), ...consensus.silent()]);
+      const keepsUp = (peer: PeerId): boolean => lag.keepsUp(peer) && !failing.has(peer);
+      const log = { ...consensus.describe(), leader: reachableLeader() };
+      return peerStatus(core, log, phase, leaderHeardMs, spread.liveness, keepsUp);
+    },
   };
 }

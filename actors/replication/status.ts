@@ -7,6 +7,8 @@ import type { LogDescription } from '../../cluster/log/log.ts';
 import { epochOf } from '../../cluster/log/recover.ts';
 import { failuresSurvived, isQuorate } from '../../cluster/log/voters.ts';
 import type { Core } from '../core/core.ts';
+import { problemsOf } from './problems.ts';
+import type { Problem } from './problems.ts';
 
 export interface MemberStatus {
   readonly id: PeerId;
@@ -14,6 +16,8 @@ export interface MemberStatus {
   readonly voter: boolean;
   readonly leader: boolean;
   readonly liveness: Liveness;
+  /** It is alive and up to date. Only such voters count towards `survives`. */
+  readonly keepsUp: boolean;
   /** By its last beat; null where none was heard. */
   readonly applied: number | null;
   readonly addresses: readonly string[];
@@ -39,6 +43,7 @@ export interface PeerStatus {
   /** How many more members may fail at once, those that are gone already aside, before writes stop. */
   readonly survives: number;
   readonly members: readonly MemberStatus[];
+  readonly problems: readonly Problem[];
   /** Null where nobody counts. */
   readonly network: NetworkStats | null;
 }
@@ -46,7 +51,7 @@ export interface PeerStatus {
 export type LivenessOf = (peer: PeerId) => { readonly status: Liveness; readonly beat: Beat | null };
 
 export function peerStatus(core: Core, log: LogDescription, phase: string, freshMs: number | null,
-  livenessOf: LivenessOf): PeerStatus {
+  livenessOf: LivenessOf, keepsUp: (peer: PeerId) => boolean): PeerStatus {
   const live = new Set(log.members.filter(({ id }) => livenessOf(id).status !== 'dead').map(({ id }) => id));
   live.add(core.self);
   const members = log.members.map((member): MemberStatus => {
@@ -54,17 +59,20 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     return {
       id: member.id, name: member.name, voter: member.voter, leader: member.id === log.leader,
       liveness: member.id === core.self ? 'alive' : status,
+      keepsUp: status === 'alive' && keepsUp(member.id),
       applied: member.id === core.self ? core.state.revision : beat?.applied ?? null,
       addresses: beat?.addresses ?? member.addresses,
     };
   });
+  const healthy = new Set(members.filter((member) => member.keepsUp).map(({ id }) => id));
   return {
     id: core.self, name: core.config.name, phase, role: log.role, term: log.term, leader: log.leader,
     applied: core.state.revision, commit: log.commit, lastIndex: log.lastIndex,
     lastTerm: log.lastTerm, epoch: epochOf(log.term),
     leaderlessMs: log.leader !== null ? 0 : freshMs === null ? null : core.now() - freshMs,
     quorum: log.leader !== null && isQuorate(log.members, live),
-    survives: Math.max(0, failuresSurvived(log.members, live)), members,
+    survives: log.leader === null ? 0 : Math.max(0, failuresSurvived(log.members, healthy)), members,
+    problems: problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? []),
     network: core.ports.network.stats?.() ?? null,
   };
 }

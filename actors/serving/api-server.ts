@@ -87,7 +87,11 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     }),
     beatAtMs: membership.heartbeatAtMs,
     isCurrent: () => phase() === 'running' && replication.isCurrent(),
-    isolation: () => ({ sinceMs: replication.ageMs(), unreachable: replication.unreachableVoters() }),
+    isolation: () => ({
+      // Hearing the leader says nothing about the age of a state that has never caught up.
+      sinceMs: phase() === 'running' ? replication.ageMs() : null,
+      unreachable: replication.unreachableVoters(),
+    }),
   });
 
   /** A peer that has just lost its leader stays ready for as long as an election may take. */

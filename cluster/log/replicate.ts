@@ -6,7 +6,7 @@
 // they are durable, like anyone's. Learners cost the leader nothing: they follow the commit feed.
 //
 // What always holds: only an entry of the leader's own term is committed by counting, all before it with it
-// (Raft, section 5.4.2); a follower's `match` never falls.
+// (Raft, section 5.4.2); a follower's `match` falls only when it has provably lost entries.
 
 import { index as toIndex, term as toTerm } from '../ids.ts';
 import type { Index, PeerId } from '../ids.ts';
@@ -46,6 +46,10 @@ export interface Progress {
   readonly id: PeerId;
   /** Durable there and equal to this log up to here. */
   match: Index;
+  /** The round in progress when it last acknowledged new entries. Later rounds were sent after it had them. */
+  matchRound: number;
+  /** Its disk went back in time after it had acknowledged this index. It is refilled once `match` is there again. */
+  lostThrough: Index;
   /** The next entry to send. */
   next: Index;
   state: 'probe' | 'replicate' | 'snapshot';
@@ -88,7 +92,7 @@ function createProgress(log: Log, id: PeerId): Progress {
   return {
     id, match: toIndex(0), next: toIndex(Math.max(log.entries.lastIndex, log.entries.base + 1)),
     state: 'probe', asked: false, inFlight: [], commit: toIndex(0), hurried: toIndex(0),
-    heardMs: log.nowMs, round: 0, roundMs: -Infinity, transfer: null,
+    heardMs: log.nowMs, round: 0, roundMs: -Infinity, transfer: null, matchRound: 0, lostThrough: toIndex(0),
   };
 }
 
@@ -258,12 +262,35 @@ export function onAppendReply(
   const peer = log.leading?.peers.find((each) => each.id === from);
   if (peer === undefined) return;
   noteAnswer(log, peer, reply.round);
+  if (!reply.ok) detectRollback(peer, reply.round, reply.rejected ?? 0);
   if (!reply.ok) return onRefused(log, peer, reply.index, reply.hintTerm, reply.rejected ?? 0);
   if (reply.index > log.entries.lastIndex) return;
+  if (reply.index > peer.match) peer.matchRound = (log.leading as Leading).round;
   if (reply.index > peer.match) peer.match = reply.index;
   while (peer.inFlight.length > 0 && (peer.inFlight[0] ?? 0) <= reply.index) peer.inFlight.shift();
   if (peer.next <= peer.match) peer.next = toIndex(peer.match + 1);
   if (peer.state !== 'replicate') resume(log, peer);
+}
+
+/**
+ * A follower that rejects an index it has acknowledged was restored from a backup or a VM snapshot. The round tells
+ * that apart from a delayed rejection. Forgetting `match` is always safe, because the commit index never falls.
+ */
+function detectRollback(peer: Progress, round: number, rejected: number): void {
+  if (rejected === 0 || rejected > peer.match || round <= peer.matchRound) return;
+  peer.lostThrough = toIndex(Math.max(peer.lostThrough, peer.match));
+  peer.match = toIndex(0);
+  peer.commit = toIndex(0);
+}
+
+/** On the leader: the voters that have lost entries and are not refilled yet. */
+export function rolledBackVoters(log: Log): PeerId[] {
+  return (log.leading?.peers ?? []).filter(({ match, lostThrough }) => match < lostThrough).map(({ id }) => id);
+}
+
+/** On the leader: the voters that have stopped answering. */
+export function silentVoters(log: Log): PeerId[] {
+  return (log.leading?.peers ?? []).filter((peer) => !isLive(log, peer)).map(({ id }) => id);
 }
 
 /** A follower that answered where it stands is sent what follows, or a snapshot if that is forgotten here. */

@@ -87,6 +87,7 @@ export function onSnapshotReply(log: Log, from: PeerId, reply: SnapshotReply): v
     if (reply.index > log.entries.lastIndex) return;
     const isNews = reply.index > peer.match;
     if (isNews) peer.match = reply.index;
+    if (isNews) peer.matchRound = log.leading?.round ?? 0;
     // A heartbeat's answer may have told of it first, and this be said again.
     const isOver = isNews || (peer.transfer?.meta?.index ?? Infinity) <= peer.match;
     if (peer.state === 'snapshot' && isOver) finish(log, peer);

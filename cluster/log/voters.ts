@@ -10,6 +10,8 @@
 
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
+import { byCrowding, improvesSpread } from './domains.ts';
+import type { Domains } from './domains.ts';
 import { compareIds, sortMembers } from './members.ts';
 import type { LogMember } from '../protocol/log.ts';
 
@@ -18,10 +20,11 @@ export type CaughtUp = ReadonlyMap<PeerId, Index>;
 
 /**
  * The membership to propose next, or null if it is right as it is. `leader` is the peer that asks, which is
- * alive whatever `live` says. Ties: the more caught up first, then the lower id.
+ * alive whatever `live` says. It prefers the emptier failure domain, then the more caught up, then the lower id.
  */
 export function nextChange(
   members: readonly LogMember[], live: ReadonlySet<PeerId>, caughtUp: CaughtUp, leader: PeerId,
+  domains: Domains = new Map(),
 ): LogMember[] | null {
   const sorted = sortMembers(members);
   const alive = (member: LogMember): boolean => member.id === leader || live.has(member.id);
@@ -29,9 +32,10 @@ export function nextChange(
   if (!voters.some((each) => each.id === leader)) return null;
   const wanted = votersFor(sorted.length);
   const learners = byFitness(sorted.filter((each) => !each.voter && alive(each)), caughtUp);
-  const fit = learners.filter(fitness(sorted, caughtUp)), candidate = fit[0] ?? null;
+  const fit = byCrowding(learners.filter(fitness(sorted, caughtUp)), voters.filter(alive), domains);
+  const candidate = fit[0] ?? null;
   const lost = voters.filter((each) => !alive(each));
-  const spare = worst(voters, lost, leader, caughtUp);
+  const spare = worst(voters, lost, leader, caughtUp, domains);
   const liveVoters = voters.length - lost.length;
   const quorate = (live: number, all: number): boolean => live >= quorum(all);
   const demote = (member: LogMember | null): LogMember[] | null => {
@@ -49,6 +53,11 @@ export function nextChange(
   // First the newcomer, then the lost one goes: it may yet come back with all it had, and the vote that would
   // be missed otherwise may be the next one to be lost for good.
   if (candidate !== null && lost.length > 0) return withVoter(sorted, candidate, true);
+  // One voter too many for a moment: the next step demotes the most crowded.
+  if (domains.size > 0 && voters.length === wanted) {
+    const better = fit.find((learner) => improvesSpread(learner, voters, leader, domains));
+    if (better !== undefined) return withVoter(sorted, better, true);
+  }
   const even = voters.length % 2 === 0 && voters.length > 2;
   return even && candidate === null ? demote(spare) : null;
 }
@@ -86,12 +95,12 @@ export function successor(
   return byFitness(learners.filter(fitness(sorted, caughtUp)), caughtUp)[0] ?? null;
 }
 
-/** The voter to do without: lost ones before live ones, then the less caught up; never the leader. */
+/** The voter to do without: lost ones before live ones, then the more crowded, then the less caught up; never the leader. */
 function worst(
-  voters: readonly LogMember[], lost: readonly LogMember[], leader: PeerId, caughtUp: CaughtUp,
+  voters: readonly LogMember[], lost: readonly LogMember[], leader: PeerId, caughtUp: CaughtUp, domains: Domains,
 ): LogMember | null {
   if (lost.length > 0) return byFitness(lost, caughtUp).at(-1) ?? null;
-  return byFitness(voters.filter((each) => each.id !== leader), caughtUp).at(-1) ?? null;
+  return byCrowding(byFitness(voters.filter((each) => each.id !== leader), caughtUp), voters, domains).at(-1) ?? null;
 }
 
 function byFitness(members: readonly LogMember[], caughtUp: CaughtUp): LogMember[] {
@@ -108,6 +117,6 @@ function fitness(members: readonly LogMember[], caughtUp: CaughtUp): (member: Lo
   };
 }
 
-function withVoter(members: readonly LogMember[], changed: LogMember, voter: boolean): LogMember[] {
+export function withVoter(members: readonly LogMember[], changed: LogMember, voter: boolean): LogMember[] {
   return members.map((each) => (each.id === changed.id ? { ...each, voter } : each));
 }

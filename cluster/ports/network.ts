@@ -2,7 +2,15 @@
 
 import type { PeerId } from '../ids.ts';
 
-export interface NetworkMember { readonly id: PeerId; readonly addresses: readonly string[] }
+export interface NetworkMember {
+  readonly id: PeerId;
+  readonly addresses: readonly string[];
+  /** Voters' connections get priority. */
+  readonly voter?: boolean;
+}
+
+/** Two processes used one member's identity: the addresses of the one that was kept and the one that was refused. */
+export interface DuplicateMember { readonly id: PeerId; readonly kept: string; readonly refused: string }
 
 /**
  * Messages between peers over an encrypted, mutually authenticated channel: `from` is proved, not claimed.
@@ -25,6 +33,8 @@ export interface NetworkPort {
   sendJoin(to: PeerId, frame: Uint8Array): void;
   /** What was carried since the peer started, for people; absent where nobody counts. */
   stats?(): NetworkStats;
+  /** Copies of members that were refused recently. */
+  duplicates?(): readonly DuplicateMember[];
 }
 
 /** Bytes of frames and of feed messages, with their headers, before encryption. */

@@ -86,6 +86,8 @@ export interface Checker {
   added(disk: DiskView): void;
   /** A peer starts with what its disk gave back. */
   opened(peer: PeerId, recovery: LogRecovery): void;
+  /** Its disk went back to an older copy, so it can't keep the promises it made since. */
+  restored(peer: PeerId): void;
   wrote(peer: PeerId, write: DiskWrite): void;
   sent(peer: PeerId, to: PeerId, frame: Uint8Array): void;
   /** A message is about to be handled. */
@@ -324,6 +326,9 @@ export function createChecker(
       seen.set(peer, {
         role: '', term: recovery.hard.term, commit: 0, revision: 0, voters: [], members: [],
       });
+    },
+    restored(peer) {
+      for (const oracle of [promises, matching, election, gossip]) oracle.wiped(peer);
     },
     wrote(peer, write) {
       matching.wrote(peer, write);

@@ -153,7 +153,7 @@ function faultShapes(peers: number): FaultShapes {
     'disk-fails': { peer, keeps: flag },
     'full-disk': { peer, roomBytes: count },
     'rot': { peer, where: oneOf(['entry', 'snapshot', 'read', 'write']), atPpm: ppm },
-    'misdirect': { peer, atPpm: ppm }, 'wipe': { peer, power: flag },
+    'misdirect': { peer, atPpm: ppm }, 'wipe': { peer, power: flag }, 'restore': { peer },
     'clock-jump': { peer, skewMs: number(-100 * dayMs, 100 * dayMs) },
     'clock-rate': { peer, driftPpm: drift },
     'runtime': { peer, faults: shaped(faultyRuntime, 'all') },

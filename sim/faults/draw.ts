@@ -18,7 +18,7 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'partition': 4, 'cut-leader': 2, 'links': 3, 'gray': 1, 'bandwidth': 1, 'clog': 3, 'flap': 2, 'swizzle': 2,
   'crash': 4, 'crash-loop': 1, 'crash-within': 6, 'crash-leader': 4, 'power': 1,
   'pause': 3, 'roll': 1, 'move': 1,
-  'slow-disk': 2, 'disk-fails': 1, 'full-disk': 1, 'rot': 1, 'misdirect': 0.5, 'wipe': 1,
+  'slow-disk': 2, 'disk-fails': 1, 'full-disk': 1, 'rot': 1, 'misdirect': 0.5, 'wipe': 1, 'restore': 1,
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
 };
 
@@ -32,7 +32,7 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'power': [1_000, 50_000], 'pause': [50, 15_000], 'roll': [5_000, 60_000],
   'move': [50, 20_000],
   'slow-disk': [1_000, 30_000], 'disk-fails': [500, 20_000], 'full-disk': [500, 20_000],
-  'rot': [50, 20_000], 'misdirect': [500, 20_000], 'wipe': [50, 20_000],
+  'rot': [50, 20_000], 'misdirect': [500, 20_000], 'wipe': [50, 20_000], 'restore': [1_000, 30_000],
   'clocks': [1_000, 60_000], 'rates': [1_000, 60_000], 'runtime': [5_000, 60_000], 'containers': [1, 2],
   'late': [5_000, 60_000], 'leave': [1_000, 40_000], 'replace': [1_000, 40_000],
 };
@@ -111,6 +111,7 @@ function drawFault(random: Random, fault: FaultClass, peers: number, timed: Time
     }
     case 'slow-disk': case 'disk-fails': case 'full-disk': case 'rot': case 'misdirect': case 'wipe':
       return drawDisk(random, fault, peer, timed);
+    case 'restore': return { ...timed, kind: 'restore', peer };
     case 'clocks': return { ...timed, kind: 'clock-jump', peer, skewMs: random.between(-600_000, 600_000) };
     case 'rates':
       return { ...timed, kind: 'clock-rate', peer, driftPpm: random.between(-driftPpmMax, driftPpmMax) };

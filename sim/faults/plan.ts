@@ -21,7 +21,7 @@ import { userNames } from './users.ts';
 export const faultClasses = [
   'partition', 'cut-leader', 'links', 'gray', 'bandwidth', 'clog', 'flap', 'swizzle',
   'crash', 'crash-loop', 'crash-within', 'crash-leader', 'power', 'pause', 'roll', 'move',
-  'slow-disk', 'disk-fails', 'full-disk', 'rot', 'misdirect', 'wipe',
+  'slow-disk', 'disk-fails', 'full-disk', 'rot', 'misdirect', 'wipe', 'restore',
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
@@ -113,6 +113,8 @@ export type DiskFault =
       readonly atPpm: number }
   /** The next records are written over an older one; found out as with `rot` on `write`. */
   | { readonly kind: 'misdirect'; readonly peer: number; readonly atPpm: number }
+  /** The disk is copied. At the end the machine loses power and starts again from the copy. */
+  | { readonly kind: 'restore'; readonly peer: number }
   /** The peer is killed and finds an empty disk when it starts again; `power`: its containers are dead. */
   | { readonly kind: 'wipe'; readonly peer: number; readonly power: boolean };
 
@@ -185,7 +187,7 @@ const classOneIn = 2;
 const userShare = [1, 4] as const;
 /** Of two members, none can be spared; one machine alone holds everything, and has no links. */
 const peersMin: Partial<Readonly<Record<FaultClass, number>>> = {
-  'leave': 3, 'replace': 3, 'wipe': 3, 'rot': 3, 'misdirect': 3,
+  'leave': 3, 'replace': 3, 'wipe': 3, 'restore': 3, 'rot': 3, 'misdirect': 3,
   'late': 2, 'cut-leader': 3, 'roll': 2, 'move': 2,
   'partition': 2, 'links': 2, 'gray': 2, 'bandwidth': 2, 'clog': 2, 'flap': 2, 'swizzle': 2,
 };

@@ -41,7 +41,8 @@ export const gossipMutants: readonly Mutant[] = [
     name: 'incarnation-lost', area: 'gossip', oracle: 'incarnation-grows',
     what: 'a member that starts again does not remember its incarnation',
     edits: [{
-      file: 'actors/core/restart.ts', find: 'return before + limits.refutationsUnsyncedMax;', replace: 'return 1;',
+      file: 'actors/core/restart.ts',
+      find: 'return Math.max(byClock, before + limits.refutationsUnsyncedMax);', replace: 'return 1;',
     }],
     draw: { classes: ['crash', 'power'], chaosOnly: true },
   },

@@ -55,6 +55,8 @@ export interface SimDisk {
   damages(): readonly Damage[];
   /** A copy that somebody had kept takes its place: all is good again. Only while closed. */
   restore(): void;
+  /** Copies what is synced. The result puts the copy back while the disk is closed; false if it was wiped since. */
+  backUp(): () => boolean;
   setConditions(conditions: DiskConditions): void;
   /** Everything is gone, as when the machine is replaced. Only while closed. */
   wipe(): void;
@@ -85,7 +87,7 @@ export function createDisk(
   let failure: string | null = null, failed = false, room: number | null = null;
   /** How much of what is pending a crash may find written after a failure. */
   let failedKeepsMax = 0;
-  let syncs = 0, writes = 0, crashes = 0, incarnation = 0;
+  let syncs = 0, writes = 0, crashes = 0, incarnation = 0, wipes = 0;
   const spoiling = createSpoiling(() => log);
 
   function change(apply: () => void, bytes = recordBytes): void {
@@ -243,9 +245,20 @@ export function createDisk(
       assert(deliver === null, 'a disk is restored while it is in use');
       spoiling.clear();
     },
+    backUp() {
+      const copy = { log: { ...log, entries: [...log.entries] }, data, facts: new Map(facts), wipes };
+      return () => {
+        assert(deliver === null, 'a disk is restored while it is in use');
+        if (wipes !== copy.wipes) return false;
+        ({ log, data, facts } = copy);
+        spoiling.clear();
+        return true;
+      };
+    },
     setConditions(next) { conditions = next; },
     wipe() {
       assert(deliver === null, 'a disk is wiped while it is in use');
+      wipes += 1;
       log = emptyStoredLog();
       data = null;
       facts = new Map();

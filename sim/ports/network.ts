@@ -11,6 +11,7 @@ import { limits } from '../../cluster/limits.ts';
 import type { NetworkEvent, NetworkMember, NetworkPort } from '../../cluster/ports.ts';
 import { hash32, hashText } from '../../cluster/random.ts';
 import type { SimScheduler } from './heap.ts';
+import { admit } from './network/admission.ts';
 import { delayOf, goodLink, happens, share } from './network/conditions.ts';
 import type { LinkConditions } from './network/conditions.ts';
 
@@ -59,6 +60,9 @@ interface Peer {
   members: ReadonlySet<PeerId>; list: readonly NetworkMember[];
   /** Peers that it has a connection to. */
   readonly connected: Set<PeerId>;
+  /** It has had another address, so others may not know this one. */
+  readonly moved: boolean;
+  busyUntilMs: number;
 }
 
 interface Link {
@@ -69,6 +73,8 @@ interface Link {
   count: number;
   /** No later message of an orderly link arrives before this time. */
   orderMs: number;
+  /** The process that last accepted a connection on this link, and when the handshake was done. */
+  acceptor: Peer | null; acceptedMs: number;
   /** When a narrow wire has sent all that was given to it. */
   wireMs: number;
   waiting: { readonly plane: Plane; readonly frame: Uint8Array; readonly delayMs: number }[];
@@ -81,6 +87,7 @@ export function createNetwork(
 ): SimNetwork {
   const peers = new Map<PeerId, Peer>();
   const links = new Map<PeerId, Map<PeerId, Link>>();
+  const firstAddresses = new Map<PeerId, string | undefined>();
   const stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, refused: 0, bytes: 0, overflowed: 0 };
 
   function link(from: PeerId, to: PeerId): Link {
@@ -90,7 +97,7 @@ export function createNetwork(
     if (found === undefined) {
       const hash = hash32(hashText(from), hashText(to));
       found = { from, to, hash, conditions: null, blocked: false, clogged: false, count: 0, orderMs: 0,
-        wireMs: 0, waiting: [], waitingBytes: 0 };
+        acceptor: null, acceptedMs: 0, wireMs: 0, waiting: [], waitingBytes: 0 };
       row.set(to, found);
     }
     return found;
@@ -107,18 +114,32 @@ export function createNetwork(
     witness?.sent(from.id, to, plane, frame);
     const conditions = over.conditions ?? defaults;
     const fate = (what: number): number => hash32(seed, over.hash, over.count, what);
-    if (over.blocked || happens(conditions.lossPpm, fate(1))) {
+    const dialMs = over.blocked ? null : plane === 'message' ? connect(from, over) : 0;
+    if (dialMs === null || happens(conditions.lossPpm, fate(1))) {
       stats.lost += 1;
       return;
     }
     const reordered = happens(conditions.reorderPpm, fate(2));
     const extraMs = reordered ? share(fate(3)) * conditions.reorderMsMax : 0;
-    pass(over, plane, frame, delayOf(conditions, fate(4)) + extraMs, plane === 'feed' || reordered);
+    pass(over, plane, frame, dialMs + delayOf(conditions, fate(4)) + extraMs, plane === 'feed' || reordered);
     if (!happens(conditions.duplicatePpm, fate(5))) return;
     // gossipsub recognises what it has seen: only messages come twice.
     if (plane === 'feed') return;
     stats.duplicated += 1;
-    pass(over, plane, frame, delayOf(conditions, fate(6)), true);
+    pass(over, plane, frame, dialMs + delayOf(conditions, fate(6)), true);
+  }
+  /** How long a message waits for its connection, or null if there will be none. */
+  function connect(from: Peer, over: Link): number | null {
+    const to = peers.get(over.to), nowMs = scheduler.nowMs();
+    if (to === undefined || from.connected.has(to.id)) return 0;
+    if (!canDial(from, to) && !canDial(to, from)) return null;
+    if (over.acceptor !== to) {
+      const waitMs = admit(to, () => to.list.some(({ id, voter }) => id === from.id && voter === true), nowMs);
+      if (waitMs === null) return null;
+      over.acceptor = to;
+      over.acceptedMs = nowMs + waitMs;
+    }
+    return Math.max(0, over.acceptedMs - nowMs);
   }
   function pass(over: Link, plane: Plane, frame: Uint8Array, ms: number, unordered: boolean): void {
     if (over.clogged) {
@@ -245,7 +266,11 @@ export function createNetwork(
   return {
     attach(id, addresses, deliver) {
       assert(!peers.has(id), `${id} is on the network already`);
-      const peer: Peer = { id, addresses, deliver, members: new Set(), list: [], connected: new Set() };
+      if (!firstAddresses.has(id)) firstAddresses.set(id, addresses[0]);
+      const peer: Peer = {
+        id, addresses, deliver, members: new Set(), list: [], connected: new Set(), busyUntilMs: 0,
+        moved: firstAddresses.get(id) !== addresses[0],
+      };
       peers.set(id, peer);
       return portOf(peer, { alive: () => peers.get(id) === peer, transmit, dial, setMembers });
     },
@@ -303,6 +328,11 @@ function portOf(peer: Peer, { alive, transmit, dial, setMembers }: Wire): Networ
       if (alive() && peer.connected.has(to)) transmit(peer, to, 'join-message', frame);
     },
   };
+}
+
+function canDial(from: Peer, to: Peer): boolean {
+  return !to.moved
+    || from.list.some(({ id, addresses }) => id === to.id && addresses.some((each) => to.addresses.includes(each)));
 }
 
 const byId = (a: Peer, b: Peer): number => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);

@@ -13,6 +13,7 @@ import { driftOf, jumpClock, move } from './machine.ts';
 import type { Machine } from './machine.ts';
 import { noFaults } from '../ports/containers.ts';
 import { diskFailure } from './world.ts';
+import { backUp } from './restore.ts';
 import type { World } from './world.ts';
 
 /** Schedules every fault of the world's plan: all of it, so that what is scheduled later comes later. */
@@ -72,6 +73,7 @@ function begin(world: World, fault: Fault): End {
       const machine = world.machine(fault.peer), release = hold(world, fault.peer);
       world.crash(fault.peer);
       move(machine);
+      machine.peers = () => world.machines.filter((other) => other !== machine).map(({ address }) => address);
       return release;
     }
     case 'roll': return roll(world, fault);
@@ -81,6 +83,7 @@ function begin(world: World, fault: Fault): End {
     }
     case 'slow-disk': case 'disk-fails': case 'full-disk': case 'rot': case 'misdirect': case 'wipe':
       return harmDisk(world, fault);
+    case 'restore': return backUp(world, fault.peer);
     case 'clock-jump': return setClock(world, fault);
     case 'clock-rate': return setRate(world, fault);
     case 'runtime': case 'runtime-down': case 'containers': return harmRuntime(world, fault);

@@ -45,7 +45,7 @@ export function canSpare(world: World, machine: Machine): boolean {
 }
 
 /** The members by the last entry on this disk that says so, of those up to `upTo`. */
-function membersOn({ disk }: Machine, upTo = Infinity): readonly LogMember[] {
+export function membersOn({ disk }: Machine, upTo = Infinity): readonly LogMember[] {
   const { snapshot, entries } = disk.synced;
   const last = entries.findLast(({ kind, index }) => kind === 'config' && index <= upTo);
   const members = last === undefined ? snapshot.members : decodeMembers(last.data);

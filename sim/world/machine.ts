@@ -50,6 +50,8 @@ export interface Machine {
   address: string;
   /** Further ones at which it can be reached, as of Docker's bridges. */
   furtherAddresses: readonly string[];
+  /** The addresses that its operator gives it with `--peer` at each start. */
+  peers?: () => readonly string[];
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly traffic: SimTraffic;
@@ -287,6 +289,7 @@ function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () =
     name: nodeName(name), hostIP, apiPort: 6443, version: 'v1.36.0',
     capacity: machineCapacity,
     labels: { 'kubernetes.io/hostname': name }, nodeInfo: {}, logBounds,
+    peers: machine.peers?.() ?? [],
     join: founds ? null : { address: door(), token: `${token.id}.${token.secret}` },
     founding: !founds ? [] : [{
       resource: resourceName('core/secrets'), object: secretFromToken(token, tokenExpiryMs),

@@ -7,7 +7,7 @@ import { votersFor } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import { toldReason } from '../../actors/peer.ts';
-import { leftReason } from '../../actors/membership/departures.ts';
+import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
 import { createRandom, hash32, hashText } from '../../cluster/random.ts';
 import { spoilState } from './canary.ts';
@@ -166,7 +166,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   function stoppedItself(at: Machine, life: Life, reason: string): void {
     if (reason === toldReason) at.disk.close();
     halt(inner, at);
-    if (at.leaves && reason === leftReason) {
+    if (at.leaves && (reason === leftReason || reason === givenUpReason)) {
       // Whoever ran it stops its pods; the machine is of no use to the cluster any more.
       at.holds += 1;
       at.left = true;

@@ -96,4 +96,21 @@ test('who was given up starts again, and hears that it has no part in it any mor
   assert.not(membersOf(scene).includes(gone.name));
 });
 
+test('two machines that were given up stop, although they reach each other', () => {
+  const scene = createScene(calmPlan(7, 3));
+  const { world } = scene, givenUp = [world.machine(1), world.machine(2)];
+  scene.form();
+  scene.pass(3_000);
+  scene.strike({ kind: 'power', peers: [1, 2], forMs: 40_000 });
+  scene.pass(20_000);
+  accepted(scene.call(3, 'POST', recoverPath, {}), 202);
+  // The oracles rightly object to a second history, so the two gossip with each other but never commit.
+  for (const machine of givenUp) machine.leaves = true;
+  scene.pass(20_100);
+  for (const { disk } of givenUp) disk.setConditions({ syncMsMin: 600_000, syncMsMax: 600_000 });
+  assert.ok(givenUp.every(({ life }) => life?.member));
+  scene.until('both stop', () => givenUp.every(({ left }) => left), 20_000);
+  accepted(scene.call(3, 'POST', configMapsPath, configMap('after')), 201);
+});
+
 test.run();

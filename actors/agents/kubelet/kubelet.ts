@@ -26,6 +26,7 @@ import { startRoot } from '../../root.ts';
 import type { PeerServices, RuntimeResult } from '../../services.ts';
 import { rejection, sumRequests } from './admit.ts';
 import { createKubeletMachine } from './machine.ts';
+import { mayResume } from './resume.ts';
 import { createSweeper } from './orphans.ts';
 import { createPodActor } from './pod-actor.ts';
 import type { PodActor } from './pod-actor.ts';
@@ -35,8 +36,9 @@ import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
 
 export interface Kubelet {
-  /** Registers the Node and begins to run pods. The state must be caught up with a leader. */
+  /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
   start(): void;
+  caughtUp(): void;
   /** What was applied, in order; after a snapshot, what leads from the old state to it. */
   changes(concerns: Concerns): void;
   fact(event: ContainersEvent): void;
@@ -72,6 +74,9 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   const usage = createUsageMeter(services, () => [...pods.values()].map((actor) => actor.context()));
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
   let up = true, health = '', adopted = false, stopped = false;
+  const isStale = (): boolean => services.isStale?.() === true;
+  /** Adoption was on a stale state. Other pods, and all cleanup, wait for the first list after it has caught up. */
+  let postponed = false;
 
   // ── what the runtime has ─────────────────────────────────────────────────────────────────────────────
 
@@ -94,13 +99,17 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
         const mine = ofPod(uid, sandboxes, containers);
         actor.send({ type: 'listed', askedMs, ...mine });
       }
-    } else {
+    }
+    if (!adopted || (postponed && !isStale())) {
       adopted = true;
-      const found = [...podsOnNode(services.state(), nodeName)].sort(byAge);
+      postponed = isStale();
+      const found = [...podsOnNode(services.state(), nodeName)].sort(byAge)
+        .filter(({ metadata: { uid } }) => !pods.has(uid) && !waiting.has(uid))
+        .filter((pod) => !postponed || mayResume(pod, containers));
       for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }
-    sweeper.sweep(sandboxes, containers, isOwned);
+    if (!postponed) sweeper.sweep(sandboxes, containers, isOwned);
     machine.send({ type: 'listed' });
   }
 
@@ -168,7 +177,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       waiting.delete(uid);
       actor?.removed();
     } else if (actor !== undefined) actor.changed(pod);
-    else runAnew(pod);
+    else if (!postponed) runAnew(pod);
   }
 
   function referenceChanged(namespace: string): void {
@@ -211,13 +220,18 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
 
   return {
     start() {
-      registration.start();
+      if (!isStale()) registration.start();
       machine.send({ type: 'start' });
+    },
+    caughtUp() {
+      registration.start();
+      machine.send({ type: 'runtime-up' });
     },
     changes: changed,
     fact,
     ready() {
       if (!up) return { ready: false, reason: `the container runtime is down: ${health}` };
+      if (isStale() || postponed) return { ready: false, reason: 'the peer has not caught up with the cluster yet' };
       if (!adopted) return { ready: false, reason: 'the container runtime has not told yet what it runs' };
       return { ready: true, reason: '' };
     },
