@@ -67,7 +67,8 @@ export function deleteObject(writing: Writing): ApiResult | Problem {
   if (differs !== null) return differs;
   const write = deleted(writing, old, options), refused = validate(write);
   if (refused !== null) return refused;
-  const op = deletionOf(writing, old, options), warnings = [...orphanWarnings(writing, options), ...write.warnings];
+  const op = deletionOf(writing, old, options);
+  const warnings = [...orphanWarnings(writing, options), ...write.warnings, ...memberWarnings(old)];
   if (op === null) return answered(objectResponse(writing, old, 200, warnings));
   const show = (object: KubeObject): ApiResponse =>
     op.op === 'update' || isReturnedOnDelete(resource) ? objectResponse(writing, object, 200, warnings)
@@ -85,6 +86,12 @@ export function deleteObject(writing: Writing): ApiResult | Problem {
       },
     },
   };
+}
+
+/** Deleting a Node doesn't remove its peer from the log's membership. */
+function memberWarnings({ kind, metadata: { name, annotations } }: KubeObject): string[] {
+  if (kind !== 'Node' || annotations?.['shoal.dev/peer-id'] === undefined) return [];
+  return [`deleting a Node does not remove its machine from the cluster; to do that, run: shoal leave ${name}`];
 }
 
 function preconditionProblem({ route }: Writing, old: KubeObject, options: DeleteOptions): Problem | null {
