@@ -1,9 +1,11 @@
 // Checks the structure of the sources: import direction, cycles between folders, determinism of the core, and
 // unused files. It reads the sources as text, ignoring comments and strings.
 
-import { globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'uvu';
+import { folderCycles } from './cycles.ts';
+import { releasedFiles } from '../tools/released-files.ts';
 import * as assert from 'uvu/assert';
 
 interface Source { readonly path: string; readonly text: string; readonly code: string;
@@ -66,6 +68,18 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
     return arrows[top(source.path)]?.includes(top(target)) ? [] : [`${source.path} imports ${target}`];
   }));
   assert.equal(wrong, []);
+});
+
+test('no folder is part of an import cycle', () => {
+  const imports = sources.filter(({ path }) => !/^(test|bench)\//.test(path)).flatMap((source) =>
+    source.imports.filter((to) => to.startsWith('.')).map((to) => [source.path, resolve(source.path, to)]));
+  assert.equal(folderCycles(imports), []);
+  assert.equal(folderCycles([['a/b/x.ts', 'a/c.ts'], ['a/c.ts', 'a/b/d/y.ts']]),
+    ['a/b/x.ts imports a/c.ts; a/c.ts imports a/b/d/y.ts']);
+});
+
+test('the list of released files names files that exist', () => {
+  assert.equal(releasedFiles().filter(({ current }) => !existsSync(current)), []);
 });
 
 test('the core imports only packages that have no door to the world', () => {

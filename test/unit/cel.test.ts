@@ -20,7 +20,6 @@ import { createRandom } from '../../cluster/random.ts';
 import { transcripts } from '../transcript.ts';
 import type { TranscriptCommand } from '../transcript.ts';
 import { shown } from './cel-shown.ts';
-import { errorText } from '../../cluster/api/cel/errors.ts';
 
 type Variables = Readonly<Record<string, unknown>>;
 

@@ -118,10 +118,10 @@ function run(one: Lifecycle): void {
     assert.equal(metadata.finalizers, [`kubernetes.io/${protection}-protection`]);
     ask('PATCH', `${path}/${metadata.name}`, { metadata: { finalizers: null } }, merge);
   }
-  assert.is(ask('DELETE', own).status, 200);
+  assert.is(ask('DELETE', `${own}?propagationPolicy=Background`).status, 200);
   assert.is(ask('GET', own).status, 404);
   assert.is(listed().length, names.length - 1);
-  assert.is(ask('DELETE', `${path}?labelSelector=${label}`).status, 200);
+  assert.is(ask('DELETE', `${path}?labelSelector=${label}&propagationPolicy=Background`).status, 200);
   assert.is(listed().length, 0);
   const types = sent(world, open).split('\n').filter((line) => line !== '')
     .map((line) => (JSON.parse(line) as { type: string; object: Shown }));
