@@ -30,6 +30,8 @@ export interface Settings {
   readonly encryptionKeyFile: string | null;
   /** Null: no audit log is kept. */
   readonly audit: AuditSettings | null;
+  /** The name of a built-in scheduling policy, or the absolute path of a file. */
+  readonly schedulerPolicy?: string | undefined;
 }
 
 /**

@@ -7,6 +7,8 @@ export const schedulerLimits = {
   scoredNodesMin: 100,
   /** Cached counts of topology domains: one for each combination of topology keys and node constraints. */
   domainCountsMax: 1_024,
+  /** The shortest time between looks at a pod that waits for its volumes, however often claims change. */
+  volumeRecheckMs: 100,
   /** Distinct reasons in a Pending message. A policy may give a different one for every node. */
   reasonsMax: 32,
   /** Characters kept of a policy's reason or error, which is stored in the pod's status. */

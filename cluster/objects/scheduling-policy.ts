@@ -18,6 +18,8 @@ export interface SchedulingPolicy {
   readonly score?: (pod: PolicyPod, node: PolicyNode, cluster: PolicyCluster) => number;
   /** Instead of `score`: judges all feasible nodes at once, with a score or a reason to reject for each. */
   readonly evaluate?: (pod: PolicyPod, nodes: readonly PolicyNode[], cluster: PolicyCluster) => readonly Verdict[];
+  /** Called when one of the functions above throws or returns nonsense. The pod stays Pending. */
+  readonly onError?: (message: string) => void;
 }
 
 export type Verdict = number | string;

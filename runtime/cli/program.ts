@@ -48,6 +48,8 @@ function peerFlags(command: Command): Command {
       'the keys that its data is encrypted with (default: disk.key in --dir)')
     .addOption(new Option('--runtime <name>', 'what runs containers (default: auto)')
       .choices(['auto', 'docker', 'process']))
+    .option('--scheduler-policy <name|file>',
+      'how pods are placed while this peer leads: default, best-fit, packing, dot-product, random, or a file')
     .option('--audit-policy-file <file>', 'which requests are written down: an audit.k8s.io/v1 Policy')
     .option('--audit-log-path <file>', 'where to; - is the standard output, empty for no more')
     .option('--audit-log-maxsize <MB>', 'how large the file gets before the next is begun (default: 100)',

@@ -13,6 +13,7 @@ import type { AuditSettings, RuntimeChoice, Settings } from '../settings.ts';
 import { WrongCall } from './arguments.ts';
 import { emptied } from './emptied.ts';
 import { isOwnAddress, mustBeFree } from './free-port.ts';
+import { policySetting } from '../scheduling-policy.ts';
 import { runningPeer } from './pid.ts';
 import { removePods } from './remove-pods.ts';
 
@@ -27,6 +28,7 @@ export interface StartFlags {
   readonly memory?: number;
   readonly runtime?: RuntimeChoice;
   readonly encryptionKeyFile?: string;
+  readonly schedulerPolicy?: string;
   readonly auditPolicyFile?: string;
   readonly auditLogPath?: string;
   readonly auditLogMaxsize?: number;
@@ -65,6 +67,7 @@ function merged(flags: StartFlags, through: Settings['join']): Settings {
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
     join: through ?? known.join,
     membership: known.membership,
+    schedulerPolicy: policySetting(flags.schedulerPolicy) ?? known.schedulerPolicy,
     audit: auditOf(flags, known.audit),
   };
   if (known.membership === 'member' && settings.name !== known.name) {

@@ -44,6 +44,7 @@ import type { Note } from '../ports/trace.ts';
 import type { Report } from './oracle.ts';
 import { createNewcomersOracle } from './newcomers.ts';
 import { createOwnershipOracle } from './ownership.ts';
+import { createConstraintsOracle } from './constraints.ts';
 import { createPlacementOracle } from './placement.ts';
 import { createPreemptionOracle } from './preemption.ts';
 import { createPromisesOracle } from './promises.ts';
@@ -135,6 +136,7 @@ export function createChecker(
   const fields = createFieldsOracle(report, nameOf), ownership = createOwnershipOracle(report, history);
   const cleanup = createCleanupOracle(report), evictions = createEvictionsOracle(report);
   const endings = createEndingsOracle(report, containers, nowMs), counts = createCountsOracle(report);
+  const constraints = createConstraintsOracle(report, history);
   const placement = createPlacementOracle(report, history), rollouts = createRolloutsOracle(report, history);
   const reads = createReadsOracle(report, history.applied), sight = createSight();
   const preemption = createPreemptionOracle(report), following = createFollowingOracle(report, nowMs, nameOf);
@@ -198,6 +200,7 @@ export function createChecker(
     lifecycle.applied(history.state, command, seen, applied.changes);
     counts.applied(seen, applied.changes);
     jobs.applied(seen, applied.changes);
+    constraints.applied(seen, applied.changes);
     preemption.applied(seen, applied.changes);
     if (seen === null || command.fence === undefined) return;
     replicas.applied(seen, command.fence, history.state, applied.changes);

@@ -41,6 +41,7 @@ export const oracles = {
   'placed-where-open': 'no pod is placed on a node that was closed to it ever since the scheduler looked',
   'preempts-lower-only': 'a pod makes room only for one of a higher priority that waits for its node',
   'makes-room-in-need': 'who makes room could not have stayed, and nobody lesser gets that room',
+  'placement-constraints': 'no pod is bound against its gates, affinity or spread constraints',
   'spreads-out': 'no replica joins most of its kind while a node with room has none',
   'feasible-is-bound': 'a pod that fits somewhere is placed in the end',
   'over-is-final': 'a pod that has ended does not live again',

@@ -6,4 +6,5 @@ export const userNames: readonly string[] = [
   'balancer', 'lodger', 'operator', 'releaser', 'bookkeeper', 'guest', 'hasty', 'historian', 'replacer',
   'ticker', 'importer', 'watcher-1', 'watcher-2', 'watcher-3', 'watcher-4',
   'resolver',
+  'placer',
 ];

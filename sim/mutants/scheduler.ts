@@ -102,4 +102,22 @@ export const schedulerMutants: readonly Mutant[] = [
     }],
     draw: full,
   },
+  {
+    name: 'anti-affinity-off-by-one', area: 'scheduler', oracle: 'placement-constraints',
+    what: 'two pods that must stay apart may share a node',
+    edits: [{
+      file: 'actors/leader/scheduler/pod-affinity.ts', find: 'count > 0 ? reasons',
+      replace: 'count > 1 ? reasons',
+    }],
+    draw: { chaosOnly: true },
+  },
+  {
+    name: 'spread-ignored', area: 'scheduler', oracle: 'placement-constraints',
+    what: 'pods pile up despite a spread constraint',
+    edits: [{
+      file: 'actors/leader/scheduler/topology-spread.ts', find: 'minimum > maxSkew ?',
+      replace: 'minimum > Infinity ?',
+    }],
+    draw: { chaosOnly: true },
+  },
 ];

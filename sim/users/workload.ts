@@ -30,6 +30,7 @@ import { startLodger } from './lodger.ts';
 import { userNames } from '../faults/users.ts';
 import { startNotable } from './notable.ts';
 import { startOperator } from './operator.ts';
+import { startPlacer } from './placer.ts';
 import { startReader } from './reader.ts';
 import { startRegistrar } from './registrar.ts';
 import { startReleaser } from './releaser.ts';
@@ -142,6 +143,7 @@ export function startUsers(world: World): readonly string[] {
   const nodes = world.machines.map(({ name }) => name);
   const watching = { nodes, history: checker.history, report: world.report };
   if (nodes.length > 1) user('operator', (client) => startOperator(client, { ...watching, ...during }));
+  user('placer', (client) => startPlacer(client, { nodes, ...during }));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

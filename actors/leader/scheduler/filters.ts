@@ -47,6 +47,7 @@ const nodeName: Filter = {
 
 const taintToleration: Filter = {
   name: 'TaintToleration',
+  optional: true,
   helpedBy: onNodeUpdate((node, before) => (before.spec?.taints ?? []).some((taint) => !hasTaint(node, taint))),
   prepare: ({ tolerations }) => ({ taints }) => {
     for (const taint of taints) {

@@ -10,6 +10,7 @@ import { cancel, enqueueActions, raise, setup } from 'xstate';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ObjectKey, Term } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { createRecorder } from '../../recorder.ts';
@@ -247,9 +248,10 @@ function createCycle(
     if (decision.node === null) {
       context.attempts[wait.reason === 'SchedulerError' ? 'error' : 'unschedulable'] += 1;
       recorder.event(pod, 'Warning', 'FailedScheduling', wait.message, term);
-    } else if (item?.attempts === 1) {
-      // Reserving volumes is no failure: bind as soon as they are ready.
-      item.backoffUntilMs = 0;
+    } else if (item !== undefined) {
+      // Reserving volumes is not a failure, so the back-off doesn't grow.
+      item.attempts = 0;
+      item.backoffUntilMs = services.nowMs() + schedulerLimits.volumeRecheckMs;
     }
     note(context, { key, pod, ...wait });
     return null;

@@ -7,6 +7,8 @@ import type { ClusterView, NodeView } from './view.ts';
 
 export interface Filter {
   readonly name: string;
+  /** A policy may disable it. */
+  readonly optional?: true;
   /** Its verdict depends on the pods on the node, so preemption may change it. */
   readonly room?: true;
   /** Runs once per pod. Returns the check for each node, null to accept all nodes, or a reason to reject all. */

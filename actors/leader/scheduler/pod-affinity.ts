@@ -21,6 +21,7 @@ const helpedBy = (event: ClusterEvent): boolean =>
 
 export const podAffinityFilter: Filter = {
   name: 'PodAffinity',
+  optional: true,
   room: true,
   helpedBy,
   prepare({ pod }, view) {
@@ -47,6 +48,7 @@ export const podAffinityFilter: Filter = {
 
 export const podAntiAffinityFilter: Filter = {
   name: 'PodAntiAffinity',
+  optional: true,
   room: true,
   helpedBy,
   prepare({ pod }, view) {

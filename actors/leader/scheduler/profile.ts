@@ -46,7 +46,7 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
 
 export const defaultProfile: Profile = profileOf();
 
-function filterOf({ filter }: SchedulingPolicy): Filter {
+function filterOf({ filter, onError }: SchedulingPolicy): Filter {
   return {
     name: policyPlugin,
     room: true,
@@ -54,7 +54,7 @@ function filterOf({ filter }: SchedulingPolicy): Filter {
     prepare(pod, view) {
       if (filter === undefined) return null;
       const cluster = { nodes: view.ordered };
-      return (node) => guarded(() => {
+      return (node) => guarded(onError, () => {
         const reason = filter(pod, node, cluster) ?? null;
         if (reason === null) return content;
         if (typeof reason === 'string') return [clip(reason)];
@@ -64,9 +64,9 @@ function filterOf({ filter }: SchedulingPolicy): Filter {
   };
 }
 
-function evaluatorOf({ score, evaluate }: SchedulingPolicy, weight: number): Profile['evaluate'] {
+function evaluatorOf({ score, evaluate, onError }: SchedulingPolicy, weight: number): Profile['evaluate'] {
   if (score === undefined && evaluate === undefined) return null;
-  return (pod, nodes, view) => guarded(() => {
+  return (pod, nodes, view) => guarded(onError, () => {
     const cluster = { nodes: view.ordered };
     const verdicts: unknown = score === undefined ? evaluate?.(pod, nodes, cluster)
       : nodes.map((node) => score(pod, node, cluster));
@@ -82,11 +82,12 @@ function evaluatorOf({ score, evaluate }: SchedulingPolicy, weight: number): Pro
   });
 }
 
-function guarded<T>(run: () => T): T {
+function guarded<T>(onError: SchedulingPolicy['onError'], run: () => T): T {
   try {
     return run();
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
+    guarded(undefined, () => onError?.(message));
     throw new PolicyError(`the scheduling policy failed: ${clip(message)}`, { cause: error });
   }
 }

@@ -6,7 +6,7 @@ import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
 import type { TopologySpreadConstraint } from '../../../cluster/objects/placement-types.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { tolerates } from '../node/eviction.ts';
+import { tolerates } from '../../../cluster/objects/taints.ts';
 import { selectorFor } from './affinity-terms.ts';
 import { content } from './plugin.ts';
 import type { Filter, NodeCheck, Score } from './plugin.ts';
@@ -29,6 +29,7 @@ const unlabelled = ["node(s) didn't match pod topology spread constraints (missi
 
 export const topologySpreadFilter: Filter = {
   name: 'PodTopologySpread',
+  optional: true,
   room: true,
   helpedBy: (event) => (event.type === 'nodeUpdated' ? !sameTopology(event.node, event.before)
     : ['podChanged', 'roomFreed', 'nodeDeleted'].includes(event.type)),
