@@ -73,8 +73,9 @@ export function startRoot<Machine extends AnyStateMachine>(
   return {
     id,
     send(event) {
-      if (stopped || !active()) return;
-      actor.send(event);
+      if (stopped) return;
+      // An event from an invoked actor may have made it fail since the last call.
+      if (active()) actor.send(event);
       rethrow();
     },
     snapshot: () => actor.getSnapshot(),

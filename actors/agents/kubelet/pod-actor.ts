@@ -1,27 +1,43 @@
-// One pod on this node: the machine, the hands with which it acts, and the reporter of its status.
-// What always holds: what the machine decided is carried out once; answers come back to it as events.
+// Connects one pod's machines to the kubelet: the runtime, volumes, probes, events and the status reporter.
+//
+// Inputs are handled one at a time. Each first updates the facts; then the container machines and the pod
+// machine re-check their guards, and the status is reported.
 
+import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { unreachable } from '../../../cluster/assert.ts';
-import { createPodMachine } from '../pod/machine.ts';
-import type { Effect, Lookup, PodContext, PodEvent, PodInput, World } from '../pod/context.ts';
+import type { RuntimeCall } from '../../../cluster/ports.ts';
+import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
 import type { Recorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices, RuntimeResult } from '../../services.ts';
+import { createCleaner } from '../pod/cleanup.ts';
+import { createContainerActors } from '../pod/containers.ts';
+import { containersOf, currentSandbox, fieldPathOf, initContainersOf, isDeleted } from '../pod/context.ts';
+import type { Lookup, PodContext, PodEvent, PodInput, Time, Verdict } from '../pod/context.ts';
+import type { PodDependencies } from '../pod/dependencies.ts';
+import { newContext, recordEvent, recordPod } from '../pod/facts.ts';
+import { podMachine } from '../pod/machine.ts';
+import { recordResult } from '../pod/results.ts';
+import type { PodView } from '../pod/status.ts';
+import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import type { Puller } from './puller.ts';
 import { createReporter } from './reporter.ts';
 
 export interface PodActor {
   pod(): Pod;
   context(): PodContext;
+  view(): PodView;
   /** Nothing of it is left in the runtime. */
   hasEnded(): boolean;
   /** It counts against the node's resources. */
   holdsResources(): boolean;
   send(event: PodEvent): void;
+  runtimeUp(): void;
   changed(pod: Pod): void;
   /** Its object was deleted from the state. */
   removed(): void;
+  /** Stops its containers within `graceMs` and fails the pod. */
+  evict(verdict: Verdict, graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */
   referencesChanged(): void;
   gone(type: 'container-gone' | 'sandbox-gone', id: string): void;
@@ -31,82 +47,147 @@ export interface PodActor {
 export interface PodActorParts {
   readonly recorder: Recorder;
   readonly puller: Puller;
+  readonly volumes: VolumeManager;
   readonly lookup: Lookup;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
 }
 
+/** Runs `work` once the inputs before it have been handled. */
+type Handle = (work: () => void) => void;
+
 export function createPodActor(
   services: PeerServices, parts: PodActorParts, input: Omit<PodInput, 'time'>,
 ): PodActor {
-  const node = { name: services.self.name, hostIP: services.self.hostIP };
-  const world = (): World => ({ time: time(), node, lookup: parts.lookup });
-  const time = () => ({ nowMs: services.nowMs(), wallMs: services.wallMs() });
   const { namespace, name, uid } = input.pod.metadata;
-  const context = (): PodContext => root.snapshot().context;
-  const reporter = createReporter(services, input.pod, { context, over: parts.over });
+  const facts = newContext({ ...input, time: timeOf(services) });
+  const deps = dependencies(services, parts, facts, handle);
+  const containers = createContainerActors(deps), cleaner = createCleaner(deps);
+  const machine = startRoot(podMachine, {
+    id: `pod/${namespace}/${name}/${uid}`, clock: deps.clock, input: { deps, containers, cleaner },
+  });
+  const reporter = createReporter(services, input.pod, { view, over: parts.over });
+  const inputs: (() => void)[] = [];
+  let stopped = false;
 
-  function perform(effects: readonly Effect[]): void {
-    for (const effect of effects) carryOut(effect);
+  function handle(work: () => void): void {
+    if (stopped || inputs.push(work) > 1) return;
+    for (const next of inputs) {
+      next();
+      // The pod machine hears of this first, so that no container restarts into a dead sandbox.
+      if (currentSandbox(facts)?.fact.running !== true) machine.send({ type: 'sandbox.died' });
+      containers.broadcast({ type: 'facts.changed' });
+      machine.send({ type: 'facts.changed' });
+    }
+    inputs.length = 0;
     reporter.touch();
   }
 
-  function carryOut(effect: Effect): void {
-    switch (effect.type) {
-      case 'event': {
-        const { level, reason, message, field } = effect;
-        return parts.recorder.event(context().pod, level, reason, message, null, field ?? undefined);
-      }
-      case 'call': {
-        const { key, call } = effect;
-        if (call.call === 'pull') {
-          return parts.puller.pull(call.image, (result, beganMs) => answer(key, result, beganMs));
-        }
-        const beganMs = services.nowMs();
-        return services.runtime(call, (result) => answer(key, result, beganMs));
-      }
-      default: return unreachable(effect);
-    }
+  function view(): PodView {
+    const snapshot = machine.snapshot();
+    const { verdict, initIndex, sandboxError } = snapshot.context;
+    const ended = snapshot.status === 'done';
+    return {
+      facts, verdict, sandboxError, ended, container: containers.view,
+      stopped: ended || snapshot.matches('stopped'),
+      initializing: snapshot.matches({ active: { sandboxed: 'initializing' } }),
+      initialized: initIndex >= initContainersOf(facts.pod).length,
+    };
   }
 
-  const machine = createPodMachine({ world, perform });
-  const root = startRoot(machine, {
-    id: `pod/${namespace}/${name}/${uid}`, clock: services.clock, input: { ...input, time: time() },
-  });
-  const send = (event: PodEvent): void => root.send(event);
-  const answer = (key: string, result: RuntimeResult, beganMs: number): void =>
-    send({ type: 'result', key, result, beganMs });
-  send({ type: 'wake' });
+  const send = (event: PodEvent): void => handle(() => recordEvent(facts, event, deps.time()));
+  const hasEnded = (): boolean => machine.snapshot().status === 'done';
+  const { verdict } = input;
+  handle(() => machine.send(verdict === null ? { type: 'admitted' } : { type: 'rejected', verdict }));
 
   return {
-    context, send,
-    pod: () => context().pod,
-    hasEnded: () => context().phase === 'ended',
-    holdsResources() {
-      const { phase, verdict } = context();
-      return verdict === null && phase !== 'completed' && phase !== 'ended';
-    },
-    changed(pod) {
-      send({ type: 'pod', pod });
-      reporter.touch();
-    },
+    send, view, hasEnded,
+    context: () => facts,
+    pod: () => facts.pod,
+    holdsResources: () => !hasEnded() && !machine.snapshot().matches('stopped'),
+    runtimeUp: () => handle(() => {
+      cleaner.resume();
+      containers.broadcast({ type: 'runtime.up' });
+      machine.send({ type: 'runtime.up' });
+    }),
+    changed: (pod) => handle(() => {
+      recordPod(facts, pod, deps.time());
+      machine.send({ type: isDeleted(facts) ? 'pod.deleted' : 'pod.updated' });
+    }),
     removed() {
-      if (context().phase === 'ended') parts.over();
-      else send({ type: 'removed' });
+      if (hasEnded()) return parts.over();
+      handle(() => {
+        facts.removed = true;
+        machine.send({ type: 'pod.deleted' });
+      });
     },
+    evict: (why, graceMs) => handle(() => machine.send({ type: 'evicted', verdict: why, graceMs })),
     referencesChanged() {
-      const isWaiting = Object.values(context().notes)
-        .some(({ trouble }) => trouble?.reason === 'CreateContainerConfigError');
-      if (isWaiting) send({ type: 'references' });
+      const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
+      if (isWaiting) handle(() => {});
     },
     gone(type, id) {
-      const { containers, sandboxes } = context();
-      const known = type === 'container-gone' ? containers : sandboxes;
+      const known = type === 'container-gone' ? facts.containers : facts.sandboxes;
       if (known.some(({ fact }) => fact.id === id)) send({ type, id });
     },
     stop() {
+      stopped = true;
       reporter.stop();
-      root.stop();
+      machine.stop();
+      containers.stop();
     },
   };
+}
+
+const timeOf = (services: PeerServices): Time => ({ nowMs: services.nowMs(), wallMs: services.wallMs() });
+
+function dependencies(
+  services: PeerServices, { recorder, puller, volumes, lookup }: PodActorParts, facts: PodContext, handle: Handle,
+): PodDependencies {
+  const { self, clock } = services;
+
+  function call(request: RuntimeCall, done: (result: RuntimeResult, queuedMs: number) => void): void {
+    const askedMs = services.nowMs();
+    const reply = (result: RuntimeResult, beganMs = askedMs): void => handle(() => {
+      recordResult(facts, request, result, timeOf(services));
+      done(result, Math.max(0, beganMs - askedMs));
+    });
+    if (request.call === 'pull') return puller.pull(request.image, reply, facts.pod);
+    if (request.call === 'create-container') {
+      return volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', request.container, reply);
+    }
+    if (request.call === 'create-sandbox') facts.creatingSandbox = true;
+    services.runtime(request, reply);
+  }
+
+  return {
+    facts, lookup, call,
+    node: { name: self.name, hostIP: self.hostIP, allocatable: self.capacity },
+    time: () => timeOf(services),
+    clock: { ...clock, setTimeout: (fn, ms) => clock.setTimeout(() => handle(fn), ms) },
+    probe: (request, done) => probe(services, request, (result) => handle(() => done(result))),
+    event(level, reason, message, container) {
+      const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);
+      recorder.event(facts.pod, level, reason, message, null, field);
+    },
+    mountVolumes() {
+      if (facts.volumes !== 'unknown') return;
+      facts.volumes = 'mounting';
+      volumes.setUp(facts.pod, () => handle(() => {
+        if (facts.volumes === 'mounting') facts.volumes = 'mounted';
+      }));
+    },
+    unmountVolumes() {
+      if (facts.volumes === 'unmounting' || facts.volumes === 'unmounted') return;
+      facts.volumes = 'unmounting';
+      volumes.tearDown(facts.pod.metadata.uid, () => handle(() => { facts.volumes = 'unmounted'; }));
+    },
+  };
+}
+
+function probe({ host }: PeerServices, request: ProbeRequest, done: (result: ProbeResult) => void): void {
+  if (host?.ports.probes === undefined) return done({ outcome: 'unknown', message: "this node can't run probes" });
+  const op = host.expect('probes', request.timeoutMs + probeLimits.replySlackMs, (result) =>
+    done(result ?? { outcome: 'unknown', message: 'the container runtime did not answer' }));
+  host.ports.probes.run(op, request);
 }

@@ -12,7 +12,7 @@ import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
-import type { PodContext } from '../pod/context.ts';
+import type { PodView } from '../pod/status.ts';
 import { podStatus } from '../pod/status.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 
@@ -24,7 +24,7 @@ export interface Reporter {
 
 export interface ReporterHooks {
   /** The newest of what is known. */
-  readonly context: () => PodContext;
+  readonly view: () => PodView;
   /** The object is gone from the state and nothing of the pod is left here. */
   readonly over: () => void;
 }
@@ -41,15 +41,15 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
   function flush(): void {
     timer = null;
     if (stopped || writing) return;
-    const context = hooks.context();
-    if (context.removed) {
-      if (context.phase === 'ended') hooks.over();
+    const view = hooks.view();
+    if (view.facts.removed) {
+      if (view.ended) hooks.over();
       return;
     }
     const stored = get<Pod>(services.state(), key);
     // Gone or replaced: its deletion is on its way to us.
     if (stored === null || stored.metadata.uid !== pod.metadata.uid) return;
-    const op = statusOp(services, context, stored) ?? (context.phase === 'ended' ? farewell(stored) : null);
+    const op = statusOp(services, view, stored) ?? (view.ended ? farewell(stored) : null);
     if (op === null) return;
     writing = true;
     services.submit([op], null, written);
@@ -78,9 +78,9 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
 }
 
 /** Null: the state has it already, or it is final. */
-function statusOp(services: PeerServices, context: PodContext, stored: Pod): Op | null {
+function statusOp(services: PeerServices, view: PodView, stored: Pod): Op | null {
   if (isEnded(stored)) return null;
-  const status = podStatus(context, stored, {
+  const status = podStatus(view, stored, {
     time: { nowMs: services.nowMs(), wallMs: services.wallMs() },
     hostIP: services.self.hostIP, scheme: runtimeScheme(services),
   });

@@ -1,26 +1,13 @@
 // What a pod actor knows: the pod as the state has it, what the runtime said of its sandbox and containers,
-// and what is under way. Plain data, so that a transition is a function of it and nothing else.
+// and the state of its volumes. Plain data, which the machines' guards read.
 // What always holds: facts never go back (created → running → exited); a container that the runtime no longer
 // has is kept as `gone`, for its exit code and its number are still needed.
 
-import type { ContainerFact, RuntimeCall, SandboxFact } from '../../../cluster/ports.ts';
+import { assert } from '../../../cluster/assert.ts';
+import type { ContainerFact, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
 import type {
   ConfigMap, Container, ContainerStatus, EphemeralContainer, Pod, Secret, Service,
 } from '../../../cluster/objects/types.ts';
-import type { RuntimeResult } from '../../services.ts';
-
-export type Lifecycle =
-  /** No sandbox yet, or a dead one. */
-  | 'starting'
-  | 'initializing'
-  | 'running'
-  /** Nothing runs and nothing will, but the object is still wanted (for its logs and exit codes). */
-  | 'completed'
-  | 'terminating'
-  /** Nothing runs any more; what is left is being removed. */
-  | 'removing'
-  /** The runtime holds nothing of the pod. */
-  | 'ended';
 
 export interface Time { readonly nowMs: number; readonly wallMs: number }
 
@@ -42,53 +29,20 @@ export interface KnownContainer {
 
 export interface Trouble { readonly reason: string; readonly message: string }
 
-/** The way of one attempt of a container to its start. */
-export interface Launch {
-  readonly attempt: number;
-  /** What it is made of; another image in the spec begins it anew. */
-  readonly image: string;
-  readonly step: 'image' | 'pull' | 'create' | 'start';
-  /** The sandbox that it is made in, and the container's id: empty until they are known. */
-  readonly sandbox: string;
-  readonly id: string;
+/** How it ended, where not the exit codes decide: rejected, evicted, or over its deadline. */
+export interface Verdict {
+  readonly reason: string;
+  readonly message: string;
+  /** The pod isn't at fault, so it gets the DisruptionTarget condition. */
+  readonly disruption?: true;
 }
-
-export interface ContainerNotes {
-  readonly launch: Launch | null;
-  /** Why the launch does not get on. */
-  readonly trouble: Trouble | null;
-  /** Failed tries of this launch's step in a row, and when the next may be made. */
-  readonly failures: number;
-  readonly retryAtMs: number;
-  /** Failed pulls in a row: they have a schedule of their own. */
-  readonly pullFailures: number;
-  readonly pullFailedMs: number;
-  /** Restarts since it last ran for long: the place in the crash back-off. */
-  readonly restarts: number;
-  readonly nextAttempt: number;
-  /** For which attempt its back-off was announced. */
-  readonly backOffSaid: number;
-}
-
-export interface Op {
-  readonly sinceMs: number;
-  /** For a stop: when SIGKILL comes. */
-  readonly killAtMs: number | null;
-}
-
-/** How it ended, where not the exit codes decide: rejected, or over its deadline. */
-export interface Verdict { readonly reason: string; readonly message: string }
 
 export interface PodContext {
   pod: Pod;
   /** The object is gone from the state: nothing is written any more. */
   removed: boolean;
-  phase: Lifecycle;
-  verdict: Verdict | null;
   /** The state has it as Succeeded or Failed: nothing is ever started. */
   finished: boolean;
-  /** When SIGKILL comes for all that still runs; null: nobody wants the pod to stop. */
-  killAtMs: number | null;
   /** When `activeDeadlineSeconds` are over, on the monotonic clock. */
   deadlineAtMs: number | null;
   startedWallMs: number;
@@ -96,13 +50,9 @@ export interface PodContext {
   sandboxAttempts: number;
   /** Sorted by name, then attempt. */
   containers: readonly KnownContainer[];
-  notes: Readonly<Record<string, ContainerNotes>>;
-  ops: Readonly<Record<string, Op>>;
-  /** After a failed stop, removal or sandbox: nothing is called before this. */
-  heldUntilMs: number;
-  holds: number;
-  wakeAtMs: number | null;
-  initialized: boolean;
+  /** A create call is in flight, so another sandbox may appear. */
+  creatingSandbox: boolean;
+  volumes: 'unknown' | 'mounting' | 'mounted' | 'unmounting' | 'unmounted';
 }
 
 export interface PodInput {
@@ -114,9 +64,6 @@ export interface PodInput {
 }
 
 export type PodEvent =
-  | { readonly type: 'pod'; readonly pod: Pod }
-  /** The object was deleted from the state. */
-  | { readonly type: 'removed' }
   | { readonly type: 'sandbox'; readonly sandbox: SandboxFact }
   | { readonly type: 'sandbox-gone'; readonly id: string }
   | { readonly type: 'container'; readonly container: ContainerFact }
@@ -125,32 +72,7 @@ export type PodEvent =
   | {
       readonly type: 'listed'; readonly askedMs: number;
       readonly sandboxes: readonly SandboxFact[]; readonly containers: readonly ContainerFact[];
-    }
-  /** `beganMs`: when the call was really made (pulls wait their turn). */
-  | {
-      readonly type: 'result'; readonly key: string; readonly result: RuntimeResult; readonly beganMs: number;
-    }
-  /** A ConfigMap, Secret or Service of the namespace changed. */
-  | { readonly type: 'references' }
-  | { readonly type: 'runtime-up' }
-  | { readonly type: 'wake' };
-
-export type Effect =
-  /** The completion comes back as `result` with this key. */
-  | { readonly type: 'call'; readonly key: string; readonly call: RuntimeCall }
-  | {
-      readonly type: 'event'; readonly level: 'Normal' | 'Warning';
-      readonly reason: string; readonly message: string;
-      /** `spec.containers{name}`, or null for the pod itself. */
-      readonly field: string | null;
     };
-
-/** What a transition may look at besides the context. */
-export interface World {
-  readonly time: Time;
-  readonly node: { readonly name: string; readonly hostIP: string };
-  readonly lookup: Lookup;
-}
 
 export interface Lookup {
   configMap(namespace: string, name: string): ConfigMap | null;
@@ -164,8 +86,8 @@ export const initContainersOf = (pod: Pod): readonly Container[] => pod.spec.ini
 export const ephemeralContainersOf = (pod: Pod): readonly EphemeralContainer[] =>
   pod.spec.ephemeralContainers ?? [];
 
-export const isEphemeral = (pod: Pod, container: string): boolean =>
-  ephemeralContainersOf(pod).some(({ name }) => name === container);
+export const sidecarsOf = (pod: Pod): readonly Container[] =>
+  initContainersOf(pod).filter(({ restartPolicy }) => restartPolicy === 'Always');
 
 export const containersOf = (pod: Pod): readonly Container[] =>
   [...initContainersOf(pod), ...pod.spec.containers, ...ephemeralContainersOf(pod)];
@@ -183,20 +105,39 @@ export function newestIn(context: PodContext, sandbox: string, name: string): Kn
 /** The sandbox of the highest attempt. */
 export const currentSandbox = (context: PodContext): KnownSandbox | null => context.sandboxes.at(-1) ?? null;
 
-export function notesOf(context: PodContext, name: string): ContainerNotes {
-  return context.notes[name] ?? freshNotes(undefined);
+export function containerNamed(pod: Pod, name: string): Container {
+  const container = containersOf(pod).find((each) => each.name === name);
+  assert(container !== undefined, 'a pod never loses a container');
+  return container;
 }
 
-export function setNotes(context: PodContext, name: string, change: Partial<ContainerNotes>): void {
-  context.notes = { ...context.notes, [name]: { ...notesOf(context, name), ...change } };
+export type Role = 'init' | 'sidecar' | 'app' | 'ephemeral';
+
+export function roleOf(pod: Pod, name: string): Role {
+  const init = initContainersOf(pod).find((each) => each.name === name);
+  if (init !== undefined) return init.restartPolicy === 'Always' ? 'sidecar' : 'init';
+  return ephemeralContainersOf(pod).some((each) => each.name === name) ? 'ephemeral' : 'app';
 }
 
-/** What a new actor takes over from the status that an earlier one wrote: the number of the next attempt. */
-export function freshNotes(status: ContainerStatus | undefined): ContainerNotes {
+const lists = {
+  init: 'initContainer', sidecar: 'initContainer', app: 'container', ephemeral: 'ephemeralContainer',
+} as const;
+
+/** How an Event refers to a container. */
+export const fieldPathOf = (pod: Pod, name: string): string => `spec.${lists[roleOf(pod, name)]}s{${name}}`;
+
+export function storedStatus(pod: Pod, name: string): ContainerStatus | undefined {
+  return pod.status?.[`${lists[roleOf(pod, name)]}Statuses`]?.find((status) => status.name === name);
+}
+
+/** The stored status counts too, because the runtime may have lost the earlier attempts. */
+export function nextAttempt(context: PodContext, name: string): number {
+  const status = storedStatus(context.pod, name);
   const ran = status?.containerID !== undefined || status?.lastState?.terminated !== undefined;
-  const nextAttempt = ran ? (status?.restartCount ?? 0) + 1 : 0;
-  return {
-    launch: null, trouble: null, failures: 0, retryAtMs: 0, pullFailures: 0, pullFailedMs: 0,
-    restarts: Math.max(0, nextAttempt - 1), nextAttempt, backOffSaid: -1,
-  };
+  return Math.max(ran ? status.restartCount : -1, newest(context, name)?.fact.attempt ?? -1) + 1;
 }
+
+export const isDeleted = ({ removed, pod }: PodContext): boolean =>
+  removed || pod.metadata.deletionTimestamp !== undefined;
+
+export const identityOf = ({ metadata: { namespace = '', name, uid } }: Pod): PodIdentity => ({ namespace, name, uid });

@@ -5,26 +5,15 @@ import type { ContainerFact, SandboxFact } from '../../../cluster/ports.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { clearsBackoff } from './backoff.ts';
-import { containersOf, freshNotes, notesOf, setNotes } from './context.ts';
-import type { ContainerNotes, KnownContainer, PodContext, PodEvent, PodInput, Time } from './context.ts';
-import { endOp } from './work.ts';
+import { unreachable } from '../../../cluster/assert.ts';
+import type { KnownContainer, PodContext, PodEvent, PodInput, Time } from './context.ts';
 
 /** A context for a pod that is new to this peer, or that a former life of the peer ran. */
-export function newContext({ pod, sandboxes, containers, verdict, time }: PodInput): PodContext {
-  const { initContainerStatuses: init = [], containerStatuses: own = [] } = pod.status ?? {};
-  const statuses = [...init, ...own, ...pod.status?.ephemeralContainerStatuses ?? []];
-  const notes: Record<string, ContainerNotes> = {};
-  for (const { name } of containersOf(pod)) {
-    notes[name] = freshNotes(statuses.find((status) => status.name === name));
-  }
+export function newContext({ pod, sandboxes, containers, time }: PodInput): PodContext {
   const started = parseTime(pod.status?.startTime);
   const context: PodContext = {
-    pod, removed: false, phase: 'starting', verdict,
-    finished: false,
-    killAtMs: null, deadlineAtMs: null, startedWallMs: started ?? time.wallMs,
-    sandboxes: [], sandboxAttempts: 0, containers: [], notes, ops: {},
-    heldUntilMs: 0, holds: 0, wakeAtMs: null, initialized: false,
+    pod, removed: false, finished: false, deadlineAtMs: null, startedWallMs: started ?? time.wallMs,
+    sandboxes: [], sandboxAttempts: 0, containers: [], creatingSandbox: false, volumes: 'unknown',
   };
   for (const sandbox of sandboxes) recordSandbox(context, sandbox, time);
   for (const container of containers) recordContainer(context, container, time);
@@ -41,12 +30,17 @@ export function recordPod(context: PodContext, pod: Pod, time: Time): void {
   // Wall time, for it has to outlive the peer; a jump of the clock moves it.
   context.deadlineAtMs = active === undefined ? null
     : time.nowMs + Math.max(0, context.startedWallMs + active * 1000 - time.wallMs);
-  if (pod.metadata.deletionTimestamp !== undefined) stopBy(context, time.nowMs + graceMs(pod));
 }
 
-/** Every later call can only bring the end nearer. */
-export function stopBy(context: PodContext, atMs: number): void {
-  context.killAtMs = Math.min(context.killAtMs ?? Infinity, atMs);
+export function recordEvent(context: PodContext, event: PodEvent, time: Time): void {
+  switch (event.type) {
+    case 'sandbox': return recordSandbox(context, event.sandbox, time);
+    case 'sandbox-gone': return sandboxGone(context, event.id);
+    case 'container': return recordContainer(context, event.container, time);
+    case 'container-gone': return containerGone(context, event.id, time);
+    case 'listed': return recordList(context, event, time);
+    default: return unreachable(event);
+  }
 }
 
 /** The deletion's grace where there is one, else the pod's own. */
@@ -64,7 +58,6 @@ export function recordSandbox(context: PodContext, fact: SandboxFact, time: Time
 }
 
 export function sandboxGone(context: PodContext, id: string): void {
-  endOp(context, `remove:${id}`);
   context.sandboxes = context.sandboxes.filter(({ fact }) => fact.id !== id);
 }
 
@@ -83,11 +76,7 @@ export function recordContainer(context: PodContext, fact: ContainerFact, time: 
     exitedMs: isNew ? exitTime(fact, known, time) : known?.exitedMs ?? null,
   };
   put(context, next);
-  setNotes(context, fact.name, {
-    nextAttempt: Math.max(notesOf(context, fact.name).nextAttempt, fact.attempt + 1),
-  });
-  const ranMs = fact.finishedAtMs - fact.startedAtMs;
-  if (isNew && clearsBackoff(ranMs)) setNotes(context, fact.name, { restarts: 0 });
+  if (known === undefined) forgetOld(context);
 }
 
 /**
@@ -110,12 +99,8 @@ function byNameAndAttempt(a: KnownContainer, b: KnownContainer): number {
   return a.fact.attempt - b.fact.attempt;
 }
 
-/**
- * The runtime has it no more. One that was not seen to exit ended in a way that nobody knows. A call that was
- * to stop or remove it may never be answered: the pod would hold its share of the node until the time-out.
- */
+/** The runtime has it no more. One that was not seen to exit ended in a way that nobody knows. */
 export function containerGone(context: PodContext, id: string, time: Time): void {
-  for (const kind of ['stop', 'hurry', 'discard']) endOp(context, `${kind}:${id}`);
   const known = context.containers.find((each) => each.fact.id === id);
   if (known === undefined || known.gone) return;
   if (known.fact.state === 'exited') put(context, { ...known, gone: true });

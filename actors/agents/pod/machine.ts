@@ -1,69 +1,263 @@
-// The life of a pod on its node, as an XState machine: the states are the lifecycle, every event goes through
-// `step`, and where it leads is read from what `step` decided.
+// The lifecycle of a pod on its node. Each container has a machine of its own (container-machine.ts), which
+// this one starts and stops in order.
 //
-//     starting ⇄ initializing → running → completed
-//          ╲          │            │          │
-//           ╲─────────┴→ terminating ←────────┤      (deleted, over its deadline)
-//                            │                │
-//                         removing ←──────────┘  → ended
+//     active:       resetting → mounting → creatingSandbox → initializing → running
+//                       ↑                                         │            │
+//                       └────────────── the sandbox died ─────────┴────────────┘
+//          │ finished, deleted, evicted or past its deadline
+//     terminating:  containers → sidecars → discarding
+//          │
+//     stopped:      completed → removing → unmounting        → ended
 //
-// A dead sandbox leads back to `starting`. What always holds: `ended` means that the runtime holds nothing of
-// the pod; nothing is called after it.
+// Guards read the facts that the runtime has reported, so a lost event only delays a transition until the next
+// list. In `ended`, nothing of the pod is left on the node.
 
-import { enqueueActions, setup } from 'xstate';
-import { newContext } from './facts.ts';
-import { step } from './step.ts';
-import type { Effect, Lifecycle, PodContext, PodEvent, PodInput, World } from './context.ts';
+import { and, assertEvent, assign, cancel, enqueueActions, not, or, setup } from 'xstate';
+import { podHostnameError } from '../dns/pod-files.ts';
+import { retryDelayMs } from './backoff.ts';
+import { everything, garbage, liveSandboxes, unstarted } from './cleanup.ts';
+import type { Cleaner } from './cleanup.ts';
+import * as order from './container-order.ts';
+import type { ContainerActors } from './containers.ts';
+import { currentSandbox, ephemeralContainersOf, initContainersOf, isDeleted } from './context.ts';
+import type { Verdict } from './context.ts';
+import type { PodDependencies } from './dependencies.ts';
+import { graceMs } from './facts.ts';
+import { runtimeCall } from './runtime-call.ts';
+import type { CallEvent } from './runtime-call.ts';
+import { sandboxSpec } from './sandbox-spec.ts';
+import { words } from './words.ts';
 
-/** What the machine closes over: its context stays plain data. */
-export interface PodHands {
-  world(): World;
-  perform(effects: readonly Effect[]): void;
+export type PodMachineEvent =
+  | { readonly type: 'admitted' }
+  | { readonly type: 'rejected'; readonly verdict: Verdict }
+  | { readonly type: 'evicted'; readonly verdict: Verdict; readonly graceMs: number }
+  | { readonly type: 'pod.updated' | 'pod.deleted' | 'sandbox.died' | 'deadline.exceeded' }
+  | { readonly type: 'facts.changed' | 'runtime.up' }
+  | CallEvent;
+
+interface Input {
+  readonly deps: PodDependencies;
+  readonly containers: ContainerActors;
+  readonly cleaner: Cleaner;
 }
 
-const wakeTimer = 'wake';
-
-export function createPodMachine(hands: PodHands) {
-  const to = (...phases: readonly Lifecycle[]) => phases.map((phase) => ({
-    guard: ({ context }: { context: PodContext }) => context.phase === phase, target: phase,
-  }));
-  return setup({
-    types: { context: {} as PodContext, events: {} as PodEvent, input: {} as PodInput },
-    actions: {
-      advance: enqueueActions(({ context, event, enqueue }) => {
-        const world = hands.world();
-        const next = step(context, event, world);
-        enqueue.assign(() => next.context);
-        enqueue.cancel(wakeTimer);
-        const { wakeAtMs } = next.context;
-        if (wakeAtMs !== null && next.context.phase !== 'ended') {
-          const delay = Math.max(0, wakeAtMs - world.time.nowMs);
-          enqueue.raise({ type: 'wake' }, { id: wakeTimer, delay });
-        }
-        enqueue(() => hands.perform(next.effects));
-      }),
-    },
-  }).createMachine({
-    id: 'pod',
-    context: ({ input }) => newContext(input),
-    initial: 'starting',
-    on: {
-      pod: { actions: 'advance' }, removed: { actions: 'advance' },
-      sandbox: { actions: 'advance' }, 'sandbox-gone': { actions: 'advance' },
-      container: { actions: 'advance' }, 'container-gone': { actions: 'advance' },
-      listed: { actions: 'advance' }, result: { actions: 'advance' }, references: { actions: 'advance' },
-      'runtime-up': { actions: 'advance' }, wake: { actions: 'advance' },
-    },
-    states: {
-      starting: { always: to('initializing', 'running', 'completed', 'terminating', 'removing', 'ended') },
-      initializing: { always: to('starting', 'running', 'completed', 'terminating', 'removing', 'ended') },
-      running: { always: to('starting', 'initializing', 'completed', 'terminating', 'removing', 'ended') },
-      completed: { always: to('terminating', 'removing', 'ended') },
-      terminating: { always: to('completed', 'removing', 'ended') },
-      removing: { always: to('terminating', 'ended') },
-      ended: { type: 'final' },
-    },
-  });
+interface Context extends Input {
+  /** The init container whose turn it is. */
+  readonly initIndex: number;
+  /** Why the pod failed, if its exit codes aren't the reason. */
+  readonly verdict: Verdict | null;
+  /** When the grace period ends, on the monotonic clock. Infinite until the pod terminates. */
+  readonly killAtMs: number;
+  /** Consecutive failures to create the sandbox, and the last one's message. */
+  readonly sandboxFailures: number;
+  readonly sandboxError: string | null;
 }
 
-export type PodMachine = ReturnType<typeof createPodMachine>;
+/** Runs idempotent actions on entering a state, and again whenever the facts change. */
+const repeating = <const Actions>(actions: Actions) => ({ entry: actions, on: { 'facts.changed': { actions } } });
+
+const graceEndMs = ({ deps }: Context): number => deps.time().nowMs + graceMs(deps.facts.pod);
+
+export const podMachine = setup({
+  types: { context: {} as Context, input: {} as Input, events: {} as PodMachineEvent },
+  actors: { runtimeCall },
+  guards: {
+    isDeleted: ({ context }) => isDeleted(context.deps.facts),
+    hasFinished: ({ context }) => context.deps.facts.finished || order.hasFinished(context),
+    isPastDeadline: ({ context: { deps } }) => (deps.facts.deadlineAtMs ?? Infinity) <= deps.time().nowMs,
+    hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
+    hostnameIsInvalid: ({ context }) => podHostnameError(context.deps.facts.pod) !== null,
+    volumesMounted: ({ context }) => context.deps.facts.volumes === 'mounted',
+    volumesUnmounted: ({ context }) => context.deps.facts.volumes === 'unmounted',
+    initContainerDone: ({ context }) => order.initIsDone(context, context.initIndex),
+    isInitialized: ({ context }) => context.initIndex >= initContainersOf(context.deps.facts.pod).length,
+    onlySidecarsLeft: ({ context }) => order.onlySidecarsLeft(context),
+    allStopped: ({ context }) => order.unstopped(context).length === 0,
+    nothingCanStart: ({ context: { deps: { facts } } }) => !facts.creatingSandbox && unstarted(facts).length === 0,
+    nothingLeft: ({ context }) => everything(context.deps.facts).length === 0,
+  },
+  delays: { sandboxRetry: ({ context }) => retryDelayMs(context.sandboxFailures) },
+  actions: {
+    mountVolumes: ({ context }) => context.deps.mountVolumes(),
+    unmountVolumes: ({ context }) => context.deps.unmountVolumes(),
+
+    noteSandboxFailure: assign(({ context, event }) => {
+      const cause = event.type === 'call.failed' ? event.failure.message : podHostnameError(context.deps.facts.pod);
+      return { sandboxFailures: context.sandboxFailures + 1, sandboxError: words.sandboxFailed(cause ?? '') };
+    }),
+    reportSandboxFailure: ({ context }) =>
+      context.deps.event('Warning', 'FailedCreatePodSandBox', context.sandboxError ?? ''),
+    clearSandboxFailure: assign({ sandboxFailures: 0, sandboxError: null }),
+
+    resetInit: assign({ initIndex: 0 }),
+    findInitContainer: assign({ initIndex: ({ context }) => order.firstInitIndex(context) }),
+    nextInitContainer: assign({ initIndex: ({ context }) => context.initIndex + 1 }),
+    startInitContainer: ({ context }) => order.startInit(context, context.initIndex),
+    startAppContainers: ({ context }) => order.startApp(context),
+    startEphemeralContainers: ({ context: { deps, containers } }) => {
+      for (const { name } of ephemeralContainersOf(deps.facts.pod)) containers.send(name, { type: 'start' });
+    },
+
+    startDeadlineTimer: enqueueActions(({ context: { deps }, enqueue }) => {
+      if (deps.facts.deadlineAtMs === null) return;
+      const delay = Math.max(0, deps.facts.deadlineAtMs - deps.time().nowMs);
+      enqueue.cancel('deadline');
+      enqueue.raise({ type: 'deadline.exceeded' }, { id: 'deadline', delay });
+    }),
+    cancelDeadlineTimer: cancel('deadline'),
+    failForDeadline: enqueueActions(({ context, enqueue }) => {
+      enqueue.assign({ verdict: { reason: 'DeadlineExceeded', message: words.overDeadline } });
+      enqueue(() => context.deps.event('Normal', 'DeadlineExceeded', words.overDeadline));
+    }),
+    failWithVerdict: assign(({ event }) => {
+      assertEvent(event, ['rejected', 'evicted']);
+      return { verdict: event.verdict };
+    }),
+
+    limitGrace: assign(({ context, event }) => {
+      const { nowMs } = context.deps.time();
+      // Even a forced deletion leaves a second, so that programs can flush their data.
+      const ownMs = Math.max(graceEndMs(context), context.deps.facts.removed ? nowMs + 1000 : 0);
+      const evictionMs = event.type === 'evicted' ? nowMs + event.graceMs : Infinity;
+      return { killAtMs: Math.min(context.killAtMs, ownMs, evictionMs) };
+    }),
+    stopContainers: ({ context }) =>
+      order.stopAll(context, { killAtMs: context.killAtMs, waitsForTurn: true, message: null }),
+    stopLastSidecar: ({ context }) => order.stopLastSidecar(context, context.killAtMs),
+    stopForNewSandbox: ({ context }) =>
+      order.stopAll(context, { killAtMs: graceEndMs(context), waitsForTurn: false, message: words.sandboxChanged }),
+
+    removeGarbage: ({ context }) => context.cleaner.run(garbage(context.deps.facts)),
+    removeUnstarted: ({ context }) => context.cleaner.run(unstarted(context.deps.facts)),
+    stopSandbox: ({ context }) => context.cleaner.run(liveSandboxes(context.deps.facts)),
+    removeEverything: ({ context }) => context.cleaner.run(everything(context.deps.facts)),
+  },
+}).createMachine({
+  id: 'pod',
+  context: ({ input }) => ({
+    ...input, initIndex: 0, verdict: null, killAtMs: Infinity, sandboxFailures: 0, sandboxError: null,
+  }),
+  initial: 'pending',
+  states: {
+    pending: {
+      exit: 'findInitContainer',
+      on: {
+        rejected: { target: 'terminating', actions: 'failWithVerdict' },
+        // After a restart of the peer, the pod may be at any point of its life.
+        admitted: [
+          { guard: or(['isDeleted', 'hasFinished']), target: 'terminating' },
+          { guard: 'isPastDeadline', target: 'terminating', actions: 'failForDeadline' },
+          { guard: 'hasSandbox', target: 'active.sandboxed', actions: 'mountVolumes' },
+          { guard: 'nothingLeft', target: 'active.mounting' },
+          { target: 'active.resetting' },
+        ],
+      },
+    },
+    active: {
+      entry: 'startDeadlineTimer',
+      exit: 'cancelDeadlineTimer',
+      always: { guard: 'hasFinished', target: 'terminating' },
+      on: {
+        'pod.updated': { actions: 'startDeadlineTimer' },
+        'pod.deleted': 'terminating',
+        evicted: { target: 'terminating', actions: 'failWithVerdict' },
+        'deadline.exceeded': { target: 'terminating', actions: 'failForDeadline' },
+      },
+      initial: 'mounting',
+      states: {
+        mounting: {
+          entry: 'mountVolumes',
+          always: [
+            { guard: 'hostnameIsInvalid', target: 'sandboxBackOff' },
+            { guard: 'volumesMounted', target: 'creatingSandbox' },
+          ],
+        },
+        creatingSandbox: {
+          invoke: {
+            src: 'runtimeCall',
+            input: ({ context: { deps } }) =>
+              ({ deps, call: { call: 'create-sandbox', sandbox: sandboxSpec(deps.facts) } }),
+          },
+          on: {
+            'call.done': [{ guard: 'hasSandbox', target: 'sandboxed' }, { target: 'resetting' }],
+            'call.failed': 'sandboxBackOff',
+          },
+        },
+        sandboxBackOff: {
+          entry: ['noteSandboxFailure', 'reportSandboxFailure'],
+          after: { sandboxRetry: 'resetting' },
+          on: { 'runtime.up': 'resetting' },
+        },
+        sandboxed: {
+          entry: ['clearSandboxFailure', 'findInitContainer', 'startEphemeralContainers'],
+          on: {
+            'sandbox.died': 'resetting',
+            'pod.updated': { actions: ['startDeadlineTimer', 'startEphemeralContainers'] },
+          },
+          initial: 'initializing',
+          states: {
+            initializing: {
+              entry: 'startInitContainer',
+              on: { 'facts.changed': { actions: 'removeGarbage' } },
+              always: [
+                { guard: 'isInitialized', target: 'running' },
+                { guard: 'initContainerDone', target: 'initializing', reenter: true, actions: 'nextInitContainer' },
+              ],
+            },
+            running: repeating(['removeGarbage', 'startAppContainers']),
+          },
+        },
+        // Clears away a dead or half-made sandbox. Volumes keep their contents.
+        resetting: {
+          initial: 'stopping',
+          states: {
+            stopping: {
+              entry: 'stopForNewSandbox',
+              always: { guard: and(['allStopped', not('hasFinished')]), target: 'removing', actions: 'resetInit' },
+            },
+            removing: {
+              ...repeating('removeEverything'),
+              always: { guard: and(['nothingLeft', not('hasFinished')]), target: '#pod.active.mounting' },
+            },
+          },
+        },
+      },
+    },
+    terminating: {
+      entry: ['limitGrace', 'stopContainers'],
+      // A second deletion or an eviction can shorten the grace period.
+      on: {
+        'pod.deleted': { actions: ['limitGrace', 'stopContainers'] },
+        evicted: { actions: ['limitGrace', 'stopContainers'] },
+      },
+      initial: 'containers',
+      states: {
+        containers: { always: { guard: 'onlySidecarsLeft', target: 'sidecars' } },
+        sidecars: { ...repeating('stopLastSidecar'), always: { guard: 'allStopped', target: 'discarding' } },
+        discarding: {
+          ...repeating('removeUnstarted'),
+          always: [
+            { guard: not('allStopped'), target: 'containers' },
+            { guard: and(['nothingCanStart', 'isDeleted']), target: '#pod.stopped.removing' },
+            { guard: 'nothingCanStart', target: '#pod.stopped.completed' },
+          ],
+        },
+      },
+    },
+    stopped: {
+      // A start call from before a peer restart can take effect this late.
+      always: { guard: not('allStopped'), target: 'terminating' },
+      initial: 'completed',
+      states: {
+        completed: {
+          ...repeating(['stopSandbox', 'unmountVolumes']),
+          always: { guard: 'isDeleted', target: 'removing' },
+        },
+        removing: { ...repeating('removeEverything'), always: { guard: 'nothingLeft', target: 'unmounting' } },
+        unmounting: { entry: 'unmountVolumes', always: { guard: 'volumesUnmounted', target: '#pod.ended' } },
+      },
+    },
+    ended: { type: 'final' },
+  },
+});

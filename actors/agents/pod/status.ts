@@ -7,13 +7,26 @@ import type {
   Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus,
 } from '../../../cluster/objects/types.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
-import { crashDelayMs } from './backoff.ts';
+import type { ContainerView } from './containers.ts';
 import {
-  currentSandbox, ephemeralContainersOf, initContainersOf, isEphemeral, newest, notesOf,
+  containerNamed, currentSandbox, ephemeralContainersOf, initContainersOf, newest, nextAttempt, roleOf, storedStatus,
 } from './context.ts';
-import type { KnownContainer, PodContext, Time } from './context.ts';
-import { mayRestart } from './plan.ts';
-import { words } from './words.ts';
+import type { KnownContainer, PodContext, Time, Verdict } from './context.ts';
+import { mayRestart } from './restart-policy.ts';
+
+/** The facts about a pod, and the states of its machines. */
+export interface PodView {
+  readonly facts: PodContext;
+  readonly verdict: Verdict | null;
+  readonly sandboxError: string | null;
+  readonly initializing: boolean;
+  readonly initialized: boolean;
+  /** No container runs or will run. */
+  readonly stopped: boolean;
+  /** Nothing of the pod is left on the node. */
+  readonly ended: boolean;
+  container(name: string): ContainerView;
+}
 
 export interface StatusPlace {
   readonly time: Time;
@@ -23,24 +36,25 @@ export interface StatusPlace {
 }
 
 /** `stored`: the pod as it is in the state now. */
-export function podStatus(context: PodContext, stored: Pod, place: StatusPlace): PodStatus {
+export function podStatus(view: PodView, stored: Pod, place: StatusPlace): PodStatus {
+  const { facts: context, verdict } = view;
   const now = rfc3339(place.time.wallMs);
   const before = stored.status ?? {};
-  const of = (container: Container): ContainerStatus => containerStatus(context, container, before, place);
+  const of = (container: Container): ContainerStatus => containerStatus(view, container, stored, place);
   // What was rejected has no containers to report on.
-  const rejected = context.verdict !== null && context.containers.length === 0;
+  const rejected = verdict !== null && context.containers.length === 0;
   const init = rejected ? [] : initContainersOf(context.pod).map(of);
   const regular = rejected ? [] : context.pod.spec.containers.map(of);
   const ephemeral = rejected ? [] : ephemeralContainersOf(context.pod).map(of);
-  const phase = phaseOf(context, init, regular);
+  const phase = phaseOf(view, regular);
   const sandbox = currentSandbox(context);
   const podIP = sandbox?.fact.running === true ? sandbox.fact.ip : before.podIP ?? '';
   const { reason: _reason, message: _message, ...kept } = before;
-  const isOver = phase === 'Failed' && context.verdict !== null;
+  const isOver = phase === 'Failed' && verdict !== null;
   return {
     ...kept, phase,
-    ...(isOver ? { reason: context.verdict?.reason ?? '', message: context.verdict?.message ?? '' } : {}),
-    conditions: conditionsOf(context, before.conditions ?? [], phase, init, regular, now),
+    ...(isOver ? { reason: verdict.reason, message: verdict.message } : {}),
+    conditions: conditionsOf(view, before.conditions ?? [], phase, init, regular, now),
     hostIP: place.hostIP, hostIPs: [{ ip: place.hostIP }],
     ...(podIP === '' ? {} : { podIP, podIPs: [{ ip: podIP }] }),
     startTime: before.startTime ?? rfc3339(context.startedWallMs),
@@ -52,28 +66,22 @@ export function podStatus(context: PodContext, stored: Pod, place: StatusPlace):
 
 // ── containers ───────────────────────────────────────────────────────────────────────────────────────────
 
-function containerStatus(
-  context: PodContext, container: Container, before: PodStatus, place: StatusPlace,
-): ContainerStatus {
-  const { name } = container;
-  const last = newest(context, name);
-  const isInit = initContainersOf(context.pod).includes(container);
-  const isAdded = isEphemeral(context.pod, name);
-  const stored = (isInit ? before.initContainerStatuses
-    : isAdded ? before.ephemeralContainerStatuses : before.containerStatuses)
-    ?.find((status) => status.name === name);
-  const notes = notesOf(context, name);
-  const isForgotten = isAdded && last === null && notes.nextAttempt > 0;
-  const state = isForgotten ? forgotten(stored?.state) : stateOf(context, container, last, place);
-  const lastState = lastStateOf(context, last, state, place) ?? stored?.lastState ?? {};
-  const running = state.running !== undefined;
-  // An init container is ready once it has done its work; an ephemeral one is not for that.
-  const ready = isInit ? state.terminated?.exitCode === 0 : running && !isAdded;
+function containerStatus(view: PodView, { name, image }: Container, pod: Pod, place: StatusPlace): ContainerStatus {
+  const { facts } = view;
+  const last = newest(facts, name), role = roleOf(facts.pod, name), stored = storedStatus(pod, name);
+  const attempts = nextAttempt(facts, name);
+  const isForgotten = role === 'ephemeral' && last === null && attempts > 0;
+  const state = isForgotten ? forgotten(stored?.state) : stateOf(view, name, last, place);
+  const lastState = lastStateOf(facts, last, state, place) ?? stored?.lastState ?? {};
+  const { started, ready } = view.container(name);
+  const containerID = last === null ? stored?.containerID : containerId(last, place);
   return {
-    name, image: container.image, imageID: last?.fact.imageId || (stored?.imageID ?? ''),
-    ...(last === null ? {} : { containerID: containerId(last, place) }),
-    ready, ...isAdded ? {} : { started: isInit ? running : ready },
-    restartCount: last?.fact.attempt ?? Math.max(0, notes.nextAttempt - 1), state, lastState,
+    name, image, imageID: last?.fact.imageId || (stored?.imageID ?? ''),
+    ...(containerID === undefined ? {} : { containerID }),
+    // An init container is ready once it has done its work; an ephemeral one is not for that.
+    ready: role === 'init' ? state.terminated?.exitCode === 0 : ready && role !== 'ephemeral',
+    ...role === 'ephemeral' ? {} : { started },
+    restartCount: last?.fact.attempt ?? Math.max(0, attempts - 1), state, lastState,
   };
 }
 
@@ -86,34 +94,20 @@ function forgotten(state: ContainerState = {}): ContainerState {
 
 const containerId = ({ fact }: KnownContainer, { scheme }: StatusPlace): string => `${scheme}://${fact.id}`;
 
-function stateOf(
-  context: PodContext, container: Container, last: KnownContainer | null, place: StatusPlace,
-): ContainerState {
-  const { trouble } = notesOf(context, container.name);
-  const isOver = context.phase !== 'starting' && !goesOn(context);
-  const init = initContainersOf(context.pod);
-  const isAdded = isEphemeral(context.pod, container.name);
-  const early = !context.initialized && !init.includes(container) && init.length > 0 && !isAdded;
-  if (last?.fact.state === 'running') return { running: { startedAt: rfc3339(last.fact.startedAtMs) } };
-  // In a new sandbox the init containers come first again.
-  if (early && context.phase === 'initializing') return { waiting: { reason: 'PodInitializing' } };
-  if (trouble !== null && !isOver) return { waiting: { reason: trouble.reason, message: trouble.message } };
-  if (last?.fact.state === 'exited') {
-    return crashWaiting(context, last) ?? { terminated: terminated(last, place) };
+function stateOf(view: PodView, name: string, last: KnownContainer | null, place: StatusPlace): ContainerState {
+  const { pod } = view.facts, role = roleOf(pod, name);
+  const { trouble, launching, inPostStart } = view.container(name);
+  // A restarted peer takes `running` to mean that the postStart hook has succeeded.
+  const hookIsPending = inPostStart || (launching && containerNamed(pod, name).lifecycle?.postStart !== undefined);
+  if (last?.fact.state === 'running' && !hookIsPending) {
+    return { running: { startedAt: rfc3339(last.fact.startedAtMs) } };
   }
-  return { waiting: { reason: early ? 'PodInitializing' : 'ContainerCreating' } };
-}
-
-const goesOn = ({ phase }: PodContext): boolean => phase === 'running' || phase === 'initializing';
-
-/** A crashed container that has to wait for its next start. */
-function crashWaiting(context: PodContext, last: KnownContainer): ContainerState | null {
-  const { restarts, launch } = notesOf(context, last.fact.name);
-  // While it is being launched, the start under way is already counted.
-  const delayMs = crashDelayMs(launch === null ? restarts : restarts - 1);
-  if (!goesOn(context) || delayMs === 0 || !mayRestart(context, last)) return null;
-  const message = words.crashWaiting(delayMs, last.fact.name, context.pod);
-  return { waiting: { reason: 'CrashLoopBackOff', message } };
+  // In a new sandbox the init containers come first again.
+  if (view.initializing && role === 'app') return { waiting: { reason: 'PodInitializing' } };
+  if (trouble !== null) return { waiting: trouble };
+  if (last?.fact.state === 'exited') return { terminated: terminated(last, place) };
+  const reason = initContainersOf(pod).length > 0 && role !== 'ephemeral' ? 'PodInitializing' : 'ContainerCreating';
+  return { waiting: { reason, ...view.sandboxError === null ? {} : { message: view.sandboxError } } };
 }
 
 function terminated(known: KnownContainer, place: StatusPlace): NonNullable<ContainerState['terminated']> {
@@ -144,46 +138,37 @@ function lastStateOf(
 
 // ── phase ────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Source: the kubelet's getPhase. */
-function phaseOf(
-  context: PodContext, init: readonly ContainerStatus[], regular: readonly ContainerStatus[],
-): NonNullable<PodStatus['phase']> {
-  const { pod, verdict, phase } = context;
-  const stopped = phase === 'completed' || phase === 'removing' || phase === 'ended';
-  if (verdict !== null && stopped) return 'Failed';
-  const policy = pod.spec.restartPolicy ?? 'Always';
-  const initFailed = init.some(({ state, lastState }) =>
-    ((state?.terminated ?? lastState?.terminated)?.exitCode ?? 0) !== 0 && state?.running === undefined);
-  if (initFailed && policy === 'Never') return 'Failed';
-  const ended = regular.filter(({ state }) => state?.terminated !== undefined);
-  const running = regular.filter(({ state }) => state?.running !== undefined);
-  const crashed = regular.filter(({ state, lastState }) =>
-    state?.waiting !== undefined && lastState?.terminated !== undefined);
-  const over = ended.length + crashed.length;
-  if (running.length + over < regular.length) return stopped ? 'Failed' : 'Pending';
-  if (running.length > 0) return 'Running';
-  const succeeded = ended.length === regular.length
-    && ended.every(({ state }) => state?.terminated?.exitCode === 0);
-  if (stopped) return succeeded ? 'Succeeded' : 'Failed';
-  if (policy === 'Always') return 'Running';
-  if (succeeded) return 'Succeeded';
-  return policy === 'Never' ? 'Failed' : 'Running';
+/** The phase is final only once every container has stopped, because the scheduler then reuses the pod's room. */
+function phaseOf({ stopped, verdict }: PodView, regular: readonly ContainerStatus[]): NonNullable<PodStatus['phase']> {
+  if (stopped) {
+    const succeeded = verdict === null && regular.every(({ state }) => state?.terminated?.exitCode === 0);
+    return succeeded ? 'Succeeded' : 'Failed';
+  }
+  const neverRan = ({ state, lastState }: ContainerStatus): boolean =>
+    state?.waiting !== undefined && lastState?.terminated === undefined;
+  return regular.length === 0 || regular.some(neverRan) ? 'Pending' : 'Running';
 }
 
 // ── conditions ───────────────────────────────────────────────────────────────────────────────────────────
 
 function conditionsOf(
-  context: PodContext, before: readonly Condition[], phase: PodStatus['phase'],
+  view: PodView, before: readonly Condition[], phase: PodStatus['phase'],
   init: readonly ContainerStatus[], regular: readonly ContainerStatus[], now: string,
 ): readonly Condition[] {
-  const sandbox = currentSandbox(context);
+  const { facts: { pod }, verdict } = view;
+  const sandbox = currentSandbox(view.facts);
   const hasSandbox = sandbox?.fact.running === true;
   let conditions = before;
   const set = (condition: Condition): void => { conditions = withCondition(conditions, condition, now); };
   set({ type: 'PodReadyToStartContainers', status: hasSandbox ? 'True' : 'False' });
-  set({ type: 'Initialized', ...initialized(context, init, phase) });
-  set({ type: 'Ready', ...ready(regular, phase) });
-  set({ type: 'ContainersReady', ...ready(regular, phase) });
+  set({ type: 'Initialized', ...initialized(view, init, phase) });
+  const sidecars = init.filter(({ name }) => roleOf(pod, name) === 'sidecar');
+  const containersReady = ready([...sidecars, ...regular], verdict === null ? phase : 'Failed');
+  set({ type: 'Ready', ...containersReady.status === 'True' ? gatesPassed(pod, before) : containersReady });
+  set({ type: 'ContainersReady', ...containersReady });
+  if (verdict?.disruption === true) {
+    set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
+  }
   if (conditionOf(conditions, 'PodScheduled') === null) set({ type: 'PodScheduled', status: 'True' });
   return conditions;
 }
@@ -191,11 +176,13 @@ function conditionsOf(
 type Judgement = Pick<Condition, 'status'> & { readonly reason?: string; readonly message?: string };
 
 function initialized(
-  context: PodContext, init: readonly ContainerStatus[], phase: PodStatus['phase'],
+  view: PodView, init: readonly ContainerStatus[], phase: PodStatus['phase'],
 ): Judgement {
   if (phase === 'Succeeded') return { status: 'True', reason: 'PodCompleted' };
-  const open = init.filter((status) => !status.ready).map(({ name }) => name);
-  if (open.length === 0 || context.initialized) return { status: 'True' };
+  const isDone = (status: ContainerStatus): boolean =>
+    roleOf(view.facts.pod, status.name) === 'sidecar' ? status.started === true : status.ready;
+  const open = init.filter((status) => !isDone(status)).map(({ name }) => name);
+  if (open.length === 0 || view.initialized) return { status: 'True' };
   const message = `containers with incomplete status: [${open.join(' ')}]`;
   return { status: 'False', reason: 'ContainersNotInitialized', message };
 }
@@ -209,6 +196,16 @@ function ready(regular: readonly ContainerStatus[], phase: PodStatus['phase']): 
   return { status: 'False', reason: 'ContainersNotReady', message };
 }
 
+function gatesPassed({ spec }: Pod, conditions: readonly Condition[]): Judgement {
+  const problems = (spec.readinessGates ?? []).flatMap(({ conditionType: type }) => {
+    const status = conditionOf(conditions, type)?.status;
+    if (status === undefined) return [`corresponding condition of pod readiness gate "${type}" does not exist.`];
+    return status === 'True' ? [] : [`the status of pod readiness gate "${type}" is not "True", but ${status}`];
+  });
+  if (problems.length === 0) return { status: 'True' };
+  return { status: 'False', reason: 'ReadinessGatesNotReady', message: problems.join(', ') };
+}
+
 /** The container whose log is wanted: of the newest run, or of the one before. Null: there is none. */
 export function logContainer(context: PodContext, name: string, previous: boolean): string | null {
   const here = context.containers.filter(({ fact, gone }) =>
@@ -216,6 +213,6 @@ export function logContainer(context: PodContext, name: string, previous: boolea
   const last = here.at(-1);
   if (!previous) return last?.fact.id ?? null;
   // A crashed container that waits for its next start is itself the previous one.
-  if (last?.fact.state === 'exited' && mayRestart(context, last)) return last.fact.id;
+  if (last?.fact.state === 'exited' && mayRestart(context.pod, last)) return last.fact.id;
   return here.at(-2)?.fact.id ?? null;
 }

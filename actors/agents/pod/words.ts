@@ -26,5 +26,6 @@ export const words = {
     `Back-off restarting failed container ${name} in pod ${podText(pod)}`,
   crashWaiting: (delayMs: number, name: string, pod: Pod) =>
     `back-off ${goDuration(delayMs)} restarting failed container=${name} pod=${podText(pod)}`,
+  sandboxChanged: 'Pod sandbox changed, it will be killed and re-created.',
   overDeadline: 'Pod was active on the node longer than the specified deadline',
 } as const;

@@ -1,0 +1,130 @@
+// The container machine's context, and the decisions behind its guards, delays and actions.
+
+import { probeLimits } from '../../../cluster/limits/probes.ts';
+import type { Container, ContainerStatus } from '../../../cluster/objects/types.ts';
+import { crashDelayMs } from './backoff.ts';
+import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
+import type { KnownContainer } from './context.ts';
+import type { PodDependencies } from './dependencies.ts';
+import { graceMs } from './facts.ts';
+import type { HandlerInput } from './handler.ts';
+import type { ProbeInput, ProbeKind } from './probe-machine.ts';
+import { mayRestart } from './restart-policy.ts';
+import type { CallInput } from './runtime-call.ts';
+
+export interface ContainerInput {
+  readonly deps: PodDependencies;
+  readonly name: string;
+}
+
+export interface StopOrder {
+  /** When SIGKILL is due, on the monotonic clock. A later order can only bring it forward. */
+  readonly killAtMs: number;
+  /** Run the preStop hook now, but hold SIGTERM until another order lifts this. For sidecars. */
+  readonly waitsForTurn: boolean;
+  /** For the Killing event. Null for an ordinary stop. */
+  readonly message: string | null;
+}
+
+export interface ContainerContext extends ContainerInput {
+  /** The pod wants the container to run, subject to its restart policy. */
+  readonly wanted: boolean;
+  readonly stop: StopOrder | null;
+  /** The runtime's ID of the current or last run. */
+  readonly id: string;
+  /** This run has passed its postStart hook and its startup probe. */
+  readonly started: boolean;
+  /** Why the container machine itself ended this run. */
+  readonly stopCause: StopCause | null;
+  /** Restarts since the last long run. */
+  readonly backOffStep: number;
+  /** Failed stop calls in this run. */
+  readonly failures: number;
+}
+
+export type StopCause = 'image' | 'postStart' | 'startup' | 'liveness';
+
+export function initialContext(input: ContainerInput): ContainerContext {
+  const backOffStep = storedStatus(input.deps.facts.pod, input.name)?.restartCount ?? 0;
+  return { ...input, wanted: false, stop: null, id: '', started: false, stopCause: null, backOffStep, failures: 0 };
+}
+
+export const specOf = ({ deps, name }: ContainerInput): Container => containerNamed(deps.facts.pod, name);
+
+export const latest = ({ deps, name }: ContainerInput): KnownContainer | null => newest(deps.facts, name);
+
+/** The stored status, if it shows the current run as running. A restarted peer resumes from it. */
+export function reportedStatus(context: ContainerInput): ContainerStatus | null {
+  const status = storedStatus(context.deps.facts.pod, context.name);
+  const isCurrent = status?.containerID?.endsWith(`://${latest(context)?.fact.id}`) === true;
+  return isCurrent && status?.state?.running !== undefined ? status : null;
+}
+
+export function newRun(context: ContainerContext): Partial<ContainerContext> {
+  const started = reportedStatus(context)?.started === true;
+  return { id: latest(context)?.fact.id ?? '', started, stopCause: null, failures: 0 };
+}
+
+export function runEnded(context: ContainerContext): boolean {
+  const fact = latest(context)?.fact;
+  return fact?.id !== context.id || fact.state !== 'running';
+}
+
+/** Init containers run again in each new sandbox. An ephemeral one never does, even if the runtime lost it. */
+export function hasRun(context: ContainerContext): boolean {
+  const { deps: { facts }, name } = context;
+  const role = roleOf(facts.pod, name), last = latest(context);
+  if (role === 'ephemeral') return nextAttempt(facts, name) > 0;
+  return last !== null && (role === 'app' || last.fact.sandbox === currentSandbox(facts)?.fact.id);
+}
+
+/** Whether the exited container runs again. A run that was ended for a cause has failed, whatever its exit code. */
+export function restarts(context: ContainerContext): boolean {
+  const last = latest(context);
+  if (last === null) return false;
+  return mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id);
+}
+
+export function restartDelayMs(context: ContainerContext): number {
+  const dueMs = (latest(context)?.exitedMs ?? 0) + crashDelayMs(context.backOffStep);
+  return Math.max(0, dueMs - context.deps.time().nowMs);
+}
+
+export function ranMs(context: ContainerContext): number {
+  const { startedAtMs = 0, finishedAtMs = 0 } = latest(context)?.fact ?? {};
+  return startedAtMs === 0 ? 0 : finishedAtMs - startedAtMs;
+}
+
+export function stopBecause(context: ContainerContext, stopCause: StopCause): Partial<ContainerContext> {
+  const { deps, name } = context;
+  const byProbe = stopCause === 'startup' || stopCause === 'liveness';
+  const ownSeconds = byProbe ? specOf(context)[`${stopCause}Probe`]?.terminationGracePeriodSeconds : undefined;
+  const killAtMs = deps.time().nowMs + (ownSeconds === undefined ? graceMs(deps.facts.pod) : ownSeconds * 1000);
+  const what = byProbe ? `failed ${stopCause} probe` : 'definition changed';
+  const next = mayRestartAtAll(context) ? ', will be restarted' : '';
+  const message = stopCause === 'postStart' ? 'FailedPostStartHook' : `Container ${name} ${what}${next}`;
+  return { stopCause, stop: { killAtMs, waitsForTurn: false, message } };
+}
+
+function mayRestartAtAll({ deps: { facts: { pod } }, name }: ContainerInput): boolean {
+  return pod.spec.restartPolicy !== 'Never' || roleOf(pod, name) === 'sidecar';
+}
+
+export const graceLeftMs = ({ deps, stop }: ContainerContext): number =>
+  Math.max(0, (stop?.killAtMs ?? 0) - deps.time().nowMs);
+
+export function stopCall(context: ContainerContext): CallInput {
+  const { deps, name, id } = context;
+  const hadToWait = specOf(context).lifecycle?.preStop !== undefined || roleOf(deps.facts.pod, name) === 'sidecar';
+  const leastMs = hadToWait ? probeLimits.graceMsMin : 0;
+  return { deps, call: { call: 'stop-container', id, graceMs: Math.max(leastMs, graceLeftMs(context)) } };
+}
+
+export function probeInput(context: ContainerContext, kind: ProbeKind): ProbeInput {
+  const eager = kind === 'readiness' && reportedStatus(context)?.ready !== true;
+  return { deps: context.deps, name: context.name, kind, probe: specOf(context)[`${kind}Probe`] ?? {}, eager };
+}
+
+export function hookInput(context: ContainerContext, hook: 'postStart' | 'preStop'): HandlerInput {
+  return { deps: context.deps, name: context.name, handler: specOf(context).lifecycle?.[hook] ?? {}, timeoutMs: null };
+}

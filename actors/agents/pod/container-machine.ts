@@ -1,0 +1,260 @@
+// The lifecycle of one container across its restarts. The pod machine sends it `start` and `stop`.
+//
+//     stopped → launching → running → exited → backOff → launching → …
+//                              │         └───→ finished
+//                              ├ lifecycle: postStart → startup → started → preStop → awaitingTurn → signalling
+//                              └ readiness: unready ⇄ ready
+//
+// `deciding` picks the state that matches what the runtime has, which is also how a restarted peer resumes.
+
+import { and, assertEvent, assign, cancel, forwardTo, not, or, raise, setup } from 'xstate';
+import { clearsBackoff, retryDelayMs } from './backoff.ts';
+import * as container from './container-context.ts';
+import type { ContainerContext, ContainerInput, StopOrder } from './container-context.ts';
+import { runHandler } from './handler.ts';
+import type { HandlerEvent } from './handler.ts';
+import { launchMachine } from './launch-machine.ts';
+import { probeMachine } from './probe-machine.ts';
+import type { ProbeEvent, ProbeKind } from './probe-machine.ts';
+import { runtimeCall } from './runtime-call.ts';
+import type { CallEvent } from './runtime-call.ts';
+import { words } from './words.ts';
+
+export type ContainerEvent =
+  | { readonly type: 'start' }
+  | ({ readonly type: 'stop' } & StopOrder)
+  | { readonly type: 'facts.changed' | 'runtime.up' | 'grace.expired' }
+  | CallEvent | HandlerEvent | ProbeEvent;
+
+interface Args { readonly context: ContainerContext }
+
+const probe = (kind: ProbeKind) => ({
+  src: 'probeMachine' as const,
+  input: ({ context }: Args) => container.probeInput(context, kind),
+});
+
+const hook = (name: 'postStart' | 'preStop') => ({
+  src: 'runHandler' as const,
+  input: ({ context }: Args) => container.hookInput(context, name),
+});
+
+export const containerMachine = setup({
+  types: { context: {} as ContainerContext, input: {} as ContainerInput, events: {} as ContainerEvent },
+  actors: { launchMachine, probeMachine, runHandler, runtimeCall },
+  guards: {
+    isWanted: ({ context }) => context.wanted,
+    mustStop: ({ context }) => context.stop !== null,
+    isCreated: ({ context }) => container.latest(context)?.fact.state === 'created',
+    isRunning: ({ context }) => container.latest(context)?.fact.state === 'running',
+    hasRun: ({ context }) => container.hasRun(context),
+    runEnded: ({ context }) => container.runEnded(context),
+    mayRestart: ({ context }) => container.restarts(context),
+    restartIsDue: ({ context }) => container.restartDelayMs(context) === 0,
+    imageChanged: ({ context }) => container.latest(context)?.fact.image !== container.specOf(context).image,
+    needsPostStart: ({ context }) =>
+      container.specOf(context).lifecycle?.postStart !== undefined && container.reportedStatus(context) === null,
+    needsStartupProbe: ({ context }) => container.specOf(context).startupProbe !== undefined && !context.started,
+    hasLivenessProbe: ({ context }) => container.specOf(context).livenessProbe !== undefined,
+    hasReadinessProbe: ({ context }) => container.specOf(context).readinessProbe !== undefined,
+    hasStarted: ({ context }) => context.started,
+    wasReady: ({ context }) => container.reportedStatus(context)?.ready === true,
+    needsPreStop: ({ context }) =>
+      container.specOf(context).lifecycle?.preStop !== undefined && container.graceLeftMs(context) > 0,
+    isItsTurn: ({ context }) => context.stop?.waitsForTurn !== true,
+    shortensGrace: ({ context, event }) => event.type === 'stop' && event.killAtMs < (context.stop?.killAtMs ?? 0),
+  },
+  delays: {
+    crashBackOff: ({ context }) => container.restartDelayMs(context),
+    graceLeft: ({ context }) => container.graceLeftMs(context),
+    retry: ({ context }) => retryDelayMs(context.failures),
+  },
+  actions: {
+    acceptStart: assign({ wanted: true }),
+    acceptStop: assign(({ context, event }) => {
+      assertEvent(event, 'stop');
+      const killAtMs = Math.min(event.killAtMs, context.stop?.killAtMs ?? Infinity);
+      return { wanted: false, stop: { killAtMs, waitsForTurn: event.waitsForTurn, message: event.message } };
+    }),
+    clearStop: assign({ stop: null }),
+    stopBecause: assign(({ context }, cause: container.StopCause) => container.stopBecause(context, cause)),
+    tellLaunch: forwardTo('launch'),
+    beginRun: assign(({ context }) => container.newRun(context)),
+    markStarted: assign({ started: true }),
+    countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
+    countRestart: assign({ backOffStep: ({ context }) => context.backOffStep + 1 }),
+    forgiveLongRun: assign({
+      backOffStep: ({ context }) => clearsBackoff(container.ranMs(context)) ? 0 : context.backOffStep,
+    }),
+    startGraceTimer: raise({ type: 'grace.expired' }, { id: 'grace', delay: 'graceLeft' }),
+    cancelGraceTimer: cancel('grace'),
+    reportKilling: ({ context: { deps, name, stop } }) =>
+      deps.event('Normal', 'Killing', stop?.message ?? words.stopping(name), name),
+    reportBackOff: ({ context: { deps, name } }) =>
+      deps.event('Warning', 'BackOff', words.crashBackOff(name, deps.facts.pod), name),
+    // A hook's output may contain secrets, so the event leaves it out, as in Kubernetes.
+    reportHookFailure: ({ context: { deps, name } }, which: 'PostStart' | 'PreStop') =>
+      deps.event('Warning', `Failed${which}Hook`, `${which}Hook failed`, name),
+  },
+}).createMachine({
+  id: 'container',
+  context: ({ input }) => container.initialContext(input),
+  initial: 'stopped',
+  on: { start: { actions: 'acceptStart' }, stop: { actions: 'acceptStop' } },
+  states: {
+    stopped: {
+      always: [
+        { guard: 'isWanted', target: 'deciding', actions: 'clearStop' },
+        { guard: and(['mustStop', 'isRunning']), target: 'running' },
+      ],
+    },
+    deciding: {
+      always: [
+        { guard: 'isRunning', target: 'running' },
+        { guard: not('isWanted'), target: 'stopped' },
+        { guard: 'isCreated', target: 'launching' },
+        { guard: 'hasRun', target: 'exited' },
+        { target: 'launching' },
+      ],
+    },
+    launching: {
+      entry: 'clearStop',
+      invoke: {
+        id: 'launch', src: 'launchMachine', input: ({ context: { deps, name } }) => ({ deps, name }),
+        onDone: 'deciding',
+      },
+      on: {
+        stop: { actions: ['acceptStop', 'tellLaunch'] },
+        'facts.changed': { actions: 'tellLaunch' },
+        'runtime.up': { actions: 'tellLaunch' },
+      },
+    },
+    running: {
+      entry: 'beginRun',
+      always: { guard: 'runEnded', target: 'deciding' },
+      type: 'parallel',
+      states: {
+        lifecycle: {
+          initial: 'up',
+          states: {
+            up: {
+              always: [
+                { guard: 'mustStop', target: 'stopping' },
+                { guard: 'imageChanged', target: 'stopping', actions: { type: 'stopBecause', params: 'image' } },
+              ],
+              initial: 'spawned',
+              states: {
+                spawned: { always: [{ guard: 'needsPostStart', target: 'postStart' }, { target: 'startup' }] },
+                postStart: {
+                  tags: 'postStart',
+                  invoke: hook('postStart'),
+                  on: {
+                    'handler.success': 'startup',
+                    'handler.*': {
+                      target: '#stopping',
+                      actions: [
+                        { type: 'reportHookFailure', params: 'PostStart' },
+                        { type: 'stopBecause', params: 'postStart' },
+                      ],
+                    },
+                  },
+                },
+                startup: { always: [{ guard: 'needsStartupProbe', target: 'probingStartup' }, { target: 'started' }] },
+                probingStartup: {
+                  invoke: probe('startup'),
+                  on: {
+                    'startup.passed': 'started',
+                    'startup.failed': { target: '#stopping', actions: { type: 'stopBecause', params: 'startup' } },
+                  },
+                },
+                started: { entry: 'markStarted', always: { guard: 'hasLivenessProbe', target: 'probingLiveness' } },
+                probingLiveness: {
+                  invoke: probe('liveness'),
+                  on: {
+                    'liveness.failed': { target: '#stopping', actions: { type: 'stopBecause', params: 'liveness' } },
+                  },
+                },
+              },
+            },
+            stopping: {
+              id: 'stopping',
+              entry: 'reportKilling',
+              initial: 'draining',
+              states: {
+                // What precedes SIGTERM counts against the grace period.
+                draining: {
+                  entry: 'startGraceTimer',
+                  exit: 'cancelGraceTimer',
+                  on: {
+                    'grace.expired': 'signalling',
+                    stop: { actions: ['acceptStop', 'cancelGraceTimer', 'startGraceTimer'] },
+                  },
+                  initial: 'deciding',
+                  states: {
+                    deciding: { always: [{ guard: 'needsPreStop', target: 'preStop' }, { target: 'awaitingTurn' }] },
+                    preStop: {
+                      invoke: hook('preStop'),
+                      on: {
+                        'handler.success': 'awaitingTurn',
+                        'handler.*': {
+                          target: 'awaitingTurn', actions: { type: 'reportHookFailure', params: 'PreStop' },
+                        },
+                      },
+                    },
+                    awaitingTurn: { always: { guard: 'isItsTurn', target: '#stopping.signalling' } },
+                  },
+                },
+                // The runtime sends SIGTERM now, and SIGKILL when the grace period ends.
+                signalling: {
+                  invoke: { src: 'runtimeCall', input: ({ context }) => container.stopCall(context) },
+                  on: {
+                    stop: { guard: 'shortensGrace', target: 'signalling', reenter: true, actions: 'acceptStop' },
+                    'call.done': 'awaitingExitCode',
+                    'call.failed': { target: 'retrying', actions: 'countFailure' },
+                  },
+                },
+                retrying: { after: { retry: 'signalling' }, on: { 'runtime.up': 'signalling' } },
+                awaitingExitCode: {},
+              },
+            },
+          },
+        },
+        // Probing continues while the container stops, so that endpoints know whether it still serves.
+        readiness: {
+          initial: 'waiting',
+          states: {
+            waiting: {
+              always: [
+                { guard: and(['hasStarted', not('hasReadinessProbe')]), target: 'ready' },
+                { guard: and(['hasStarted', 'wasReady']), target: 'probing.ready' },
+                { guard: 'hasStarted', target: 'probing' },
+              ],
+            },
+            probing: {
+              invoke: probe('readiness'),
+              initial: 'unready',
+              states: {
+                unready: { on: { 'readiness.passed': 'ready' } },
+                ready: { tags: 'ready', on: { 'readiness.failed': 'unready' } },
+              },
+            },
+            ready: { tags: 'ready' },
+          },
+        },
+      },
+    },
+    exited: {
+      entry: 'forgiveLongRun',
+      always: [
+        { guard: not('mayRestart'), target: 'finished' },
+        { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
+        { target: 'backOff' },
+      ],
+    },
+    backOff: {
+      entry: 'reportBackOff',
+      after: { crashBackOff: { target: 'launching', actions: 'countRestart' } },
+      always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' },
+    },
+    finished: { always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' } },
+  },
+});

@@ -1,0 +1,24 @@
+// What the pod, container and probe machines need from the kubelet.
+
+import type { RuntimeCall } from '../../../cluster/ports.ts';
+import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
+import type { ActorClock, NodeCapacity, RuntimeResult } from '../../services.ts';
+import type { Lookup, PodContext, Time } from './context.ts';
+
+/** Callbacks and timers never run inside a transition. After each one, the machines re-check their guards. */
+export interface PodDependencies {
+  /** The pod's spec and what the runtime has reported. The kubelet updates it; machines only read it. */
+  readonly facts: Readonly<PodContext>;
+  readonly node: { readonly name: string; readonly hostIP: string; readonly allocatable: NodeCapacity };
+  readonly lookup: Lookup;
+  readonly clock: ActorClock;
+  time(): Time;
+  /** `facts` includes the result before `done` runs. `queuedMs`: how long a pull waited for its turn. */
+  call(call: RuntimeCall, done: (result: RuntimeResult, queuedMs: number) => void): void;
+  probe(request: ProbeRequest, done: (result: ProbeResult) => void): void;
+  /** Records a Kubernetes Event about the pod or one of its containers. */
+  event(level: 'Normal' | 'Warning', reason: string, message: string, container?: string): void;
+  /** Both are idempotent. `facts.volumes` shows their progress. */
+  mountVolumes(): void;
+  unmountVolumes(): void;
+}

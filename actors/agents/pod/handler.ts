@@ -1,0 +1,71 @@
+// Runs the handler of a probe or lifecycle hook once, as an actor that a state invokes.
+
+import { fromCallback } from 'xstate';
+import type { EventObject } from 'xstate';
+import { probeLimits } from '../../../cluster/limits/probes.ts';
+import type { Handler } from '../../../cluster/objects/lifecycle-types.ts';
+import type { Container } from '../../../cluster/objects/types.ts';
+import type { ProbeAction, ProbeResult } from '../../../cluster/ports/probes.ts';
+import { containerNamed, currentSandbox, newest } from './context.ts';
+import type { PodDependencies } from './dependencies.ts';
+import { expand } from './env.ts';
+
+export interface HandlerEvent {
+  readonly type: `handler.${ProbeResult['outcome']}`;
+  readonly message: string;
+}
+
+export interface HandlerInput {
+  readonly deps: PodDependencies;
+  /** The container's name. */
+  readonly name: string;
+  readonly handler: Handler;
+  /** Null for a hook, which runs until it ends or its container does. */
+  readonly timeoutMs: number | null;
+}
+
+export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, sendBack }) => {
+  const { deps, name, handler, timeoutMs } = input;
+  const reply = ({ outcome, message }: ProbeResult): void => sendBack({ type: `handler.${outcome}`, message });
+  const replyAfter = (delayMs: number, result: ProbeResult): (() => void) => {
+    const timer = deps.clock.setTimeout(() => reply(result), delayMs);
+    return () => deps.clock.clearTimeout(timer);
+  };
+  if (handler.sleep !== undefined) return replyAfter(handler.sleep.seconds * 1000, { outcome: 'success', message: '' });
+
+  const sandbox = currentSandbox(deps.facts)?.fact;
+  // A dead sandbox's address may belong to another pod by now.
+  const podIP = sandbox?.running === true ? sandbox.ip : '';
+  const action = actionOf(handler, containerNamed(deps.facts.pod, name), podIP, timeoutMs === null);
+  if ('error' in action) return replyAfter(0, { outcome: 'unknown', message: action.error });
+  return deps.probe({
+    container: newest(deps.facts, name)?.fact.id ?? '', sandbox: sandbox?.id ?? '', podIP, action,
+    timeoutMs: Math.min(timeoutMs ?? Infinity, probeLimits.timeoutMsMax),
+  }, reply);
+});
+
+function actionOf(
+  { exec, httpGet, tcpSocket, grpc }: Handler, container: Container, podIP: string, isHook: boolean,
+): ProbeAction | { readonly error: string } {
+  if (exec !== undefined) {
+    return { type: 'exec', command: isHook ? exec.command : expandLiterals(exec.command, container) };
+  }
+  if (isHook && httpGet === undefined) return { error: 'a hook must use exec, httpGet or sleep' };
+  const wanted = (httpGet ?? tcpSocket ?? grpc)?.port;
+  const port = typeof wanted === 'number' ? wanted : container.ports?.find(({ name }) => name === wanted)?.containerPort;
+  if (port === undefined) return { error: `container ${container.name} has no port named "${wanted}"` };
+  const host = (httpGet ?? tcpSocket)?.host || podIP;
+  if (host === '') return { error: 'the pod has no IP address' };
+  if (grpc !== undefined) return { type: 'grpc', host, port, service: grpc.service ?? '' };
+  if (httpGet === undefined) return { type: 'tcp', host, port };
+  return {
+    type: 'http', scheme: httpGet.scheme === 'HTTPS' ? 'https' : 'http', host, port,
+    path: httpGet.path ?? '/', headers: httpGet.httpHeaders ?? [], anyStatus: isHook,
+  };
+}
+
+/** As in Kubernetes, `$(NAME)` in a probe's command sees only the values written in the spec. */
+function expandLiterals(command: readonly string[], { env = [] }: Container): string[] {
+  const values = new Map(env.map(({ name, value = '' }) => [name, value]));
+  return command.map((word) => expand(word, (name) => values.get(name)));
+}

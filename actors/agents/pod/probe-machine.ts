@@ -1,0 +1,105 @@
+// One probe of a running container. The container machine invokes it for as long as the probe applies.
+//
+//     delayed → probing → judging → waiting → probing → …
+//
+// When a run of equal results reaches its threshold, the parent gets `<kind>.passed` or `<kind>.failed`.
+// A probe that couldn't be tried counts neither way, so an outage of the runtime restarts nothing.
+
+import { assign, sendParent, setup } from 'xstate';
+import { probeLimits } from '../../../cluster/limits/probes.ts';
+import type { Probe } from '../../../cluster/objects/lifecycle-types.ts';
+import { newest } from './context.ts';
+import type { PodDependencies } from './dependencies.ts';
+import { runHandler } from './handler.ts';
+import type { HandlerEvent } from './handler.ts';
+
+export type ProbeKind = 'startup' | 'readiness' | 'liveness';
+export interface ProbeEvent { readonly type: `${ProbeKind}.${'passed' | 'failed'}` }
+
+export interface ProbeInput {
+  readonly deps: PodDependencies;
+  /** The container's name. */
+  readonly name: string;
+  readonly kind: ProbeKind;
+  readonly probe: Probe;
+  /** Retry early at first, so that a server that starts in a second isn't unready for a whole period. */
+  readonly eager: boolean;
+}
+
+interface ProbeContext extends ProbeInput {
+  /** Consecutive results. One of the two is always 0. */
+  readonly successes: number;
+  readonly failures: number;
+  readonly probedAtMs: number;
+}
+
+const titles = { startup: 'Startup', readiness: 'Readiness', liveness: 'Liveness' } as const;
+
+export const probeMachine = setup({
+  types: { context: {} as ProbeContext, input: {} as ProbeInput, events: {} as HandlerEvent },
+  actors: { runHandler },
+  guards: {
+    hasPassed: ({ context }) => context.successes === (context.probe.successThreshold || 1),
+    hasFailed: ({ context }) => context.failures === (context.probe.failureThreshold || 3),
+  },
+  delays: {
+    initialDelay: ({ context }) => initialDelayMs(context),
+    period: ({ context }) => Math.max(0, context.probedAtMs + periodMs(context) - context.deps.time().nowMs),
+  },
+  actions: {
+    noteTime: assign({ probedAtMs: ({ context }) => context.deps.time().nowMs }),
+    countSuccess: assign(({ context }) => ({ successes: context.successes + 1, failures: 0, eager: false })),
+    countFailure: assign(({ context }) => ({ successes: 0, failures: context.failures + 1 })),
+    reportPassed: sendParent(({ context }) => ({ type: `${context.kind}.passed` })),
+    reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed` })),
+    warn: ({ context: { deps, kind, name }, event }) => {
+      const verb = event.type === 'handler.failure' ? 'failed' : 'errored';
+      deps.event('Warning', 'Unhealthy', `${titles[kind]} probe ${verb}: ${event.message}`, name);
+    },
+  },
+}).createMachine({
+  id: 'probe',
+  context: ({ input }) => ({ ...input, successes: 0, failures: 0, probedAtMs: 0 }),
+  initial: 'delayed',
+  states: {
+    delayed: { after: { initialDelay: 'probing' } },
+    probing: {
+      entry: 'noteTime',
+      invoke: {
+        src: 'runHandler',
+        input: ({ context: { deps, name, probe } }) =>
+          ({ deps, name, handler: probe, timeoutMs: (probe.timeoutSeconds || 1) * 1000 }),
+      },
+      on: {
+        'handler.success': { target: 'judging', actions: 'countSuccess' },
+        'handler.failure': { target: 'judging', actions: ['countFailure', 'warn'] },
+        'handler.unknown': { target: 'waiting', actions: 'warn' },
+      },
+    },
+    judging: {
+      always: [
+        { guard: 'hasPassed', target: 'waiting', actions: 'reportPassed' },
+        { guard: 'hasFailed', target: 'waiting', actions: 'reportFailed' },
+        { target: 'waiting' },
+      ],
+    },
+    waiting: { after: { period: 'probing' } },
+  },
+});
+
+/**
+ * Counts from the container's start, which may precede this peer's. A probe that can kill the container
+ * doesn't run in its first period unless it has a delay of its own: no program is up the moment it starts.
+ */
+function initialDelayMs(context: ProbeContext): number {
+  const { deps, name, kind, probe } = context;
+  const delayMs = (probe.initialDelaySeconds ?? 0) * 1000 || (kind === 'readiness' ? 0 : periodMs(context));
+  const ageMs = deps.time().wallMs - (newest(deps.facts, name)?.fact.startedAtMs ?? 0);
+  return Math.max(0, delayMs - Math.max(0, ageMs));
+}
+
+function periodMs({ probe, eager, failures }: ProbeContext): number {
+  const fullMs = (probe.periodSeconds || 10) * 1000;
+  const shortMs = probeLimits.firstReadinessIntervalMs;
+  return eager && failures > 0 && failures * shortMs <= fullMs ? shortMs : fullMs;
+}

@@ -1,0 +1,16 @@
+// Limits of probes and lifecycle hooks.
+
+export const probeLimits = {
+  /** Bytes of a command's output or a response that are kept. Kubernetes keeps the same. */
+  outputBytesMax: 10 * 1024,
+  /** Redirects that an HTTP probe follows, as in Kubernetes. */
+  redirectsMax: 10,
+  /** How long past its timeout the kubelet waits for a probe's result. Covers a slow container runtime. */
+  replySlackMs: 30_000,
+  /** No probe or hook runs longer than this, so that a hung one can't block its container for good. */
+  timeoutMsMax: 24 * 3_600_000,
+  /** The time from SIGTERM to SIGKILL that a container still gets when waiting has used up its grace period. */
+  graceMsMin: 2_000,
+  /** Until a container has been ready once, readiness is probed at this interval for up to one period. */
+  firstReadinessIntervalMs: 1_000,
+} as const;
