@@ -35,6 +35,8 @@ import { openDisk } from './ports/disk.ts';
 import { createDns, loopbackDnsAddress } from './ports/dns.ts';
 import { createNetwork } from './ports/libp2p.ts';
 import { machineIds } from './ports/machine.ts';
+import { createProbes } from './ports/probes.ts';
+import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
 import { createOutbound } from './ports/outbound.ts';
 import { createTraffic } from './ports/traffic.ts';
@@ -61,10 +63,12 @@ export async function startPeer(dir: string, given: Settings,
   const origin = await originOf(dir, given, disk.recovery);
   writeSettings(dir, given);
   const network = await createNetwork({ dir, listen: [given.listen], deliver: events.deliver });
+  const flows = createFlowStreams((): ContainersPort => containers);
   const containers = await openContainers({
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
-    hostIP: given.hostIP, deliver: events.deliver, log,
+    hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
   });
+  const probes = createProbes({ flows, reaches: () => true, deliver: events.deliver });
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(log);
@@ -74,7 +78,7 @@ export async function startPeer(dir: string, given: Settings,
   const dns = createDns({ deliver: events.deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
   const ports: Ports = {
-    dns,
+    dns, probes,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
   };
@@ -113,6 +117,7 @@ export async function startPeer(dir: string, given: Settings,
       peer.retire();
       await ended.promise;
       events.shut();
+      probes.close();
       await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
       clock.close();
       outbound.close();

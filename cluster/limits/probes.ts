@@ -7,6 +7,8 @@ export const probeLimits = {
   redirectsMax: 10,
   /** How long past its timeout the kubelet waits for a probe's result. Covers a slow container runtime. */
   replySlackMs: 30_000,
+  /** Added to the timeout of a relayed probe, for the runtime to start the relay inside the pod. */
+  relaySlackMs: 2_000,
   /** No probe or hook runs longer than this, so that a hung one can't block its container for good. */
   timeoutMsMax: 24 * 3_600_000,
   /** The time from SIGTERM to SIGKILL that a container still gets when waiting has used up its grace period. */

@@ -28,6 +28,8 @@ export interface Probe extends Handler {
 }
 
 export interface ContainerLifecycle {
+  /** `Always` on an init container makes it a sidecar. */
+  readonly restartPolicy?: string;
   readonly startupProbe?: Probe;
   readonly readinessProbe?: Probe;
   readonly livenessProbe?: Probe;

@@ -189,7 +189,8 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
       ...spec.terminationMessagePolicy === 'FallbackToLogsOnError' ? { [label.messageFromLog]: 'true' } : {},
     },
     HostConfig: {
-      NetworkMode: shared, IpcMode: shared,
+      NetworkMode: shared, IpcMode: spec.hostIPC === true ? 'host' : shared,
+      ...spec.hostPID === true ? { PidMode: 'host' } : {},
       ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
       ...confined,
       Mounts: mount === null ? [] : [mount],

@@ -23,6 +23,8 @@ import type { SimLogs } from './containers/logs.ts';
 import { factOf } from './containers/host.ts';
 import { usageOf } from './containers/usage.ts';
 import type { SimContainer, SimSandbox } from './containers/host.ts';
+import { answerProbe } from './containers/probes.ts';
+import type { ProbeRequest, ProbeResult } from '../../cluster/ports/probes.ts';
 
 /** Milliseconds, and chances in a thousand. All 0: everything is quick and nothing fails. */
 export interface ContainerFaults {
@@ -88,6 +90,8 @@ export interface SimHost {
   killSandbox(sandbox: string): boolean;
   /** The machine loses power: nothing runs any more; what was made is still listed, as exited. */
   powerOff(): void;
+  /** Runs a probe or hook. The result is dropped if the peer dies first. */
+  probe(request: ProbeRequest, done: (result: ProbeResult) => void): void;
   /** For the adapter: the peer that lives now. */
   attach(deliver: (event: ContainersEvent) => void): Session;
 }
@@ -403,6 +407,11 @@ export function createSimHost(options: SimHostOptions): SimHost {
       boots += 1;
       for (const sandbox of sandboxes.values()) sandbox.running = false;
       for (const container of containers.values()) finish(container, 137, false);
+    },
+    probe(request, done) {
+      const from = deliver;
+      const { afterMs, result } = answerProbe(containers.get(request.container), request, wallMs(), up);
+      schedule(afterMs, () => { if (deliver === from) done(result); });
     },
     attach,
   };

@@ -216,6 +216,9 @@ export function boot(world: MachineWorld, machine: Machine): void {
     traffic: machine.traffic.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
     once: world.once,
+    probes: {
+      run: (op, request) => machine.host.probe(request, (event) => deliver({ type: 'host', port: 'probes', op, event })),
+    },
   };
   const life = {
     run, clock, clients, dns, detach: () => containers.detach(), paused: false, held: [], member: false,

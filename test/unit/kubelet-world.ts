@@ -106,6 +106,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
 
   function begin(): Life {
     const waiting = new Map<string, (result: RuntimeResult) => void>();
+    const replies = new Map();
     const born: { life: Life | null } = { life: null };
     const isAlive = (): boolean => life !== null && life === born.life;
     const port = createSimContainers({
@@ -148,6 +149,21 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
         waiting.set(op, done);
         tellCall(call, tell);
         port.call(op, call);
+      },
+      host: {
+        ports: {
+          probes: {
+            run(op, request) {
+              if (request.action.type === 'exec') tell(`exec ${request.container} ${request.action.command.join(' ')}`);
+              host.probe(request, (result) => replies.get(op)(result));
+            },
+          },
+        },
+        expect(_port, _timeoutMs, done) {
+          const op = `host-${replies.size}`;
+          replies.set(op, done);
+          return op;
+        },
       },
       traffic() {},
       liveness: () => ({ status: 'alive', beat: null }),

@@ -34,6 +34,7 @@ import { createPuller } from './puller.ts';
 import { createRegistration } from './registration.ts';
 import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
+import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -69,7 +70,8 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   const waiting = new Map<string, Pod>();
   const registration = createRegistration(services);
   const sweeper = createSweeper(services);
-  const puller = createPuller(services);
+  const puller = createPuller(services, recorder);
+  const volumes = createVolumeManager(services, recorder);
   const lookup = stateLookup(services);
   const usage = createUsageMeter(services, () => [...pods.values()].map((actor) => actor.context()));
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
@@ -109,7 +111,11 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }
-    if (!postponed) sweeper.sweep(sandboxes, containers, isOwned);
+    if (!postponed) {
+      sweeper.sweep(sandboxes, containers, isOwned);
+      const listed = new Set([...sandboxes, ...containers].map(({ pod }) => pod.uid));
+      volumes.sweep((uid) => listed.has(uid) || isOwned(uid));
+    }
     machine.send({ type: 'listed' });
   }
 
@@ -126,7 +132,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     const cameBack = isUp && !up;
     up = isUp;
     health = message;
-    if (cameBack) for (const actor of [...pods.values()]) actor.send({ type: 'runtime-up' });
+    if (cameBack) for (const actor of [...pods.values()]) actor.runtimeUp();
   }
 
   // ── pods ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -145,7 +151,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     if (verdict !== null) recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     const rejected = verdict === null ? null
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
-    const parts = { recorder, puller, lookup, over: () => drop(uid) };
+    const parts = { recorder, puller, volumes, lookup, over: () => drop(uid) };
     pods.set(uid, createPodActor(services, parts, { pod, ...found, verdict: rejected }));
   }
 
@@ -186,7 +192,9 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     }
   }
 
-  function changed({ pods: ofPods, nodes, references }: Concerns): void {
+  function changed(concerns: Concerns): void {
+    const { pods: ofPods, nodes, references } = concerns;
+    volumes.changes(concerns);
     const isGone = nodes.get(nodeName);
     if (isGone !== undefined) registration.changed(isGone);
     if (!adopted) return;
@@ -255,6 +263,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       stopped = true;
       machine.stop();
       usage.stop();
+      volumes.stop();
       registration.stop();
       recorder.stop();
       for (const actor of pods.values()) actor.stop();

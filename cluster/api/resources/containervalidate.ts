@@ -14,6 +14,7 @@ import {
   sortedEntries,
 } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { validateResourceFieldRef } from './resource-field.ts';
 
 type LooseContainer = Loose<Container>;
 type LooseEnv = Loose<EnvVar>;
@@ -107,6 +108,9 @@ function validateEnv(errors: Errors, env: LooseEnv, path: string): void {
   } else if (sources > 1) invalid(errors, at, '', 'may not have more than one field specified at a time');
   if (env.value) invalid(errors, at, '', 'may not be specified when `value` is not empty');
   if (from.fieldRef !== undefined) validateFieldRef(errors, from.fieldRef, `${at}.fieldRef`);
+  if (from.resourceFieldRef !== undefined) {
+    validateResourceFieldRef(errors, from.resourceFieldRef, `${at}.resourceFieldRef`);
+  }
   for (const kind of ['configMapKeyRef', 'secretKeyRef'] as const) {
     const ref = from[kind];
     if (ref !== undefined) validateKeyRef(errors, ref, `${at}.${kind}`);
@@ -125,7 +129,7 @@ function validateKeyRef(
 /** Field paths that an environment variable may take its value from. */
 const envFieldPaths = [
   'metadata.name', 'metadata.namespace', 'metadata.uid', 'spec.nodeName', 'spec.serviceAccountName',
-  'status.hostIP', 'status.podIP', 'status.podIPs',
+  'status.hostIP', 'status.hostIPs', 'status.podIP', 'status.podIPs',
 ] as const;
 
 function validateFieldRef(
@@ -144,9 +148,6 @@ function validateFieldRef(
       return invalid(errors, at, map, 'does not support subscript');
     }
     return invalidEach(errors, at, key, labelKeyErrors(map === 'metadata.labels' ? key : key.toLowerCase()));
-  }
-  if (fieldPath === 'status.hostIPs') {
-    return forbidden(errors, at, `${fieldPath} is not supported by Shoal yet`);
   }
   if ((envFieldPaths as readonly string[]).includes(fieldPath)) return undefined;
   return notSupported(errors, at, fieldPath, envFieldPaths);

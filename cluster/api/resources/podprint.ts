@@ -18,7 +18,11 @@ interface Summary {
 
 /** `1/2`. */
 export function containersReady(pod: Loose<Pod>): string {
-  return `${summarize(pod).ready}/${pod.spec?.containers?.length ?? 0}`;
+  return `${summarize(pod).ready}/${(pod.spec?.containers?.length ?? 0) + sidecarNames(pod).length}`;
+}
+
+function sidecarNames({ spec }: Loose<Pod>): readonly (string | undefined)[] {
+  return (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always').map(({ name }) => name);
 }
 
 /** `Running`, `CrashLoopBackOff`, `Init:0/1`, `Terminating` … */
@@ -58,23 +62,27 @@ function summarize(pod: Loose<Pod>): Summary {
   const gated = (pod.status?.conditions ?? []).some((condition) =>
     condition.type === 'PodScheduled' && condition.reason === 'SchedulingGated');
   const start = gated ? 'SchedulingGated' : phase;
-  const initializing = initReason(initStatuses, pod.spec?.initContainers?.length ?? 0);
+  const sidecars = initStatuses.filter(({ name }) => sidecarNames(pod).includes(name));
+  const readySidecars = sidecars.filter(({ ready }) => ready === true).length;
+  const initializing = initReason(initStatuses, sidecars, pod.spec?.initContainers?.length ?? 0);
   if (initializing !== null && !hasCondition(pod, 'Initialized')) {
     // Containers that wait for an earlier one were never started; those before it have ended well.
     const begun = initStatuses.slice(0, initializing.index + 1);
-    return { reason: initializing.reason, ready: 0, ...restartsOf(begun) };
+    return { reason: initializing.reason, ready: readySidecars, ...restartsOf(begun) };
   }
   const { reason, running, ready } = mainReason(statuses, initializing?.reason ?? start);
   const shown = reason === 'Completed' && running
     ? (hasCondition(pod, 'Ready') ? 'Running' : 'NotReady') : reason;
-  return { reason: shown, ready, ...restartsOf(statuses) };
+  return { reason: shown, ready: ready + readySidecars, ...restartsOf([...sidecars, ...statuses]) };
 }
 
 /** The first init container that has not ended well, and how to say it; null if all have. */
 function initReason(
-  statuses: readonly LooseStatus[], total: number,
+  statuses: readonly LooseStatus[], sidecars: readonly LooseStatus[], total: number,
 ): { readonly index: number; readonly reason: string } | null {
-  for (const [index, { state }] of statuses.entries()) {
+  for (const [index, status] of statuses.entries()) {
+    if (status.started === true && sidecars.includes(status)) continue;
+    const { state } = status;
     const ended = state?.terminated;
     if (ended?.exitCode === 0) continue;
     if (ended !== undefined) return { index, reason: `Init:${endReason(ended)}` };

@@ -9,6 +9,7 @@ import { canonicalQuantity, parseQuantity } from '../../objects/quantity.ts';
 import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../../objects/types.ts';
 import type { Loose } from './validate.ts';
 import { isImageReference } from '../../objects/image-reference.ts';
+import { defaultLifecycle } from './pod-lifecycle.ts';
 
 export { qosClass } from '../../objects/qos.ts';
 
@@ -43,6 +44,7 @@ function defaultContainer(container: LooseContainer): LooseContainer {
   const { ports, env, resources } = container;
   return {
     ...container,
+    ...defaultLifecycle(container),
     imagePullPolicy: container.imagePullPolicy || defaultPullPolicy(container.image ?? ''),
     ...(ports === undefined ? {} : {
       ports: ports.map((port) => ({ ...port, protocol: port.protocol || 'TCP' } as const)),
@@ -59,7 +61,11 @@ function defaultContainer(container: LooseContainer): LooseContainer {
 }
 
 function defaultEnv(env: Loose<EnvVar>): Loose<EnvVar> {
-  const fieldRef = env.valueFrom?.fieldRef;
+  const { fieldRef, resourceFieldRef } = env.valueFrom ?? {};
+  if (resourceFieldRef !== undefined) {
+    const divisor = canonicalQuantity(String(resourceFieldRef.divisor ?? 0));
+    return { ...env, valueFrom: { ...env.valueFrom, resourceFieldRef: { ...resourceFieldRef, divisor } } };
+  }
   if (fieldRef === undefined) return env;
   const whole = { ...fieldRef, apiVersion: fieldRef.apiVersion || 'v1' };
   return { ...env, valueFrom: { ...env.valueFrom, fieldRef: whole } };

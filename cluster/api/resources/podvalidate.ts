@@ -14,10 +14,14 @@ import {
   forbidden, int32Max, invalid, invalidEach, nonNegative, notSupported, oneOf, rangeMessage,
 } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { validateLifecycle } from './pod-lifecycle.ts';
+import { validateNamespaces } from './pod-namespaces.ts';
 
 /** Of a pod, or of what makes some. */
 export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: string): void {
   validateContainers(errors, spec, path);
+  validateLifecycle(errors, spec, path);
+  validateNamespaces(errors, spec, path);
   oneOf(errors, `${path}.restartPolicy`, spec.restartPolicy, ['Always', 'OnFailure', 'Never']);
   const dnsPolicies = ['ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'];
   oneOf(errors, `${path}.dnsPolicy`, spec.dnsPolicy, dnsPolicies);

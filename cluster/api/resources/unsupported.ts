@@ -21,22 +21,15 @@ const no = (path: string, ...harmless: readonly unknown[]): Refused =>
   harmless.length === 0 ? { path } : { path, harmless };
 /** These values only: of a field whose others work, or are no values at all. */
 const only = (path: string, ...harmful: readonly unknown[]): Refused => ({ path, harmful });
-/** Refused whatever its value: even 0 or {} would mean something. */
-const never = (path: string): Refused => ({ path, harmless: [] });
 
 export const refusedInContainer: readonly Refused[] = [
-  never('livenessProbe'),
-  never('readinessProbe'),
-  never('startupProbe'),
-  no('lifecycle'),
+  no('lifecycle.stopSignal'),
   no('volumeMounts'),
   no('volumeDevices'),
-  never('restartPolicy'), // a container's own; `Always` on an init container makes a sidecar
   no('restartPolicyRules'),
   no('resizePolicy[].restartPolicy', 'NotRequired'),
   no('resources.claims'),
   only('ports[].protocol', 'SCTP'),
-  no('env[].valueFrom.resourceFieldRef'),
   no('env[].valueFrom.fileKeyRef'),
   no('securityContext.appArmorProfile'),
   no('securityContext.procMount', 'Default'),
@@ -46,13 +39,10 @@ export const refusedInContainer: readonly Refused[] = [
 ];
 
 export const refusedInPodSpec: readonly Refused[] = [
-  no('hostIPC'),
-  no('hostPID'),
   no('hostUsers', true),
   no('imagePullSecrets'),
   no('os.name', 'linux'),
   no('overhead'),
-  no('readinessGates'),
   no('resourceClaims'),
   no('resources'),
   no('runtimeClassName'),
@@ -62,7 +52,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   no('securityContext.seLinuxOptions'),
   only('securityContext.seccompProfile.type', 'Localhost'),
   no('securityContext.supplementalGroupsPolicy', 'Merge'),
-  no('securityContext.sysctls'),
   no('securityContext.windowsOptions'),
   no('volumes'),
 ];

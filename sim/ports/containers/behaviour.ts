@@ -12,6 +12,9 @@
 //     SIM_PRINT_ENV       names, separated by `|`: it prints `NAME=value` for each when it starts
 //     SIM_MESSAGE         its termination message
 //     SIM_LISTEN          the ports that it listens on, separated by `|`
+//     SIM_SERVES_AFTER_MS it fails probes until it has run this long (0)
+//     SIM_HANGS_AFTER_MS  from then on probes time out, for SIM_HANGS_FOR_MS or for good
+//     SIM_HANGS_FIRST     only so many of its first attempts hang
 //     SIM_CPU_MILLI       thousandths of a core that it uses all the time (1)
 //     SIM_MEMORY_MIB      MiB of memory that it uses (8)
 
@@ -29,6 +32,9 @@ export interface Behaviour {
   readonly printsAfterMs: number;
   readonly message: string;
   readonly listens: readonly number[];
+  readonly servesAfterMs: number;
+  readonly hangsAfterMs: number;
+  readonly hangsForMs: number;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
 }
@@ -53,6 +59,9 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     printsLater: words('SIM_PRINT_LATER'), printsAfterMs: number('SIM_PRINT_AFTER_MS') ?? 0,
     message: env.get('SIM_MESSAGE') ?? '',
     listens: words('SIM_LISTEN').map(Number),
+    servesAfterMs: number('SIM_SERVES_AFTER_MS') ?? 0,
+    hangsAfterMs: number('SIM_HANGS_AFTER_MS') ?? Infinity,
+    hangsForMs: spec.attempt < (number('SIM_HANGS_FIRST') ?? Infinity) ? number('SIM_HANGS_FOR_MS') ?? Infinity : 0,
     cpuMilli: number('SIM_CPU_MILLI') ?? 1,
     memoryBytes: (number('SIM_MEMORY_MIB') ?? 8) * 1024 * 1024,
   };

@@ -1,0 +1,99 @@
+// The probes port. Commands run through the container runtime's exec, so every runtime gets probes and hooks.
+// Network probes connect from the host or, where the host can't reach pod addresses, through the runtime.
+
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { probeLimits } from '../../cluster/limits/probes.ts';
+import type { HostEvent } from '../../cluster/ports/host.ts';
+import type { ProbeAction, ProbeRequest, ProbeResult, ProbesPort } from '../../cluster/ports/probes.ts';
+import type { FlowStream, FlowStreams } from './probes/flow-streams.ts';
+import { checkGrpc } from './probes/grpc.ts';
+import { checkHttp, urlOf } from './probes/http.ts';
+import { failure, success } from './probes/result.ts';
+
+export interface ProbesOptions {
+  readonly flows: Pick<FlowStreams, 'open'>;
+  /** Whether a connection from the host to this pod address reaches the pod. */
+  readonly reaches: (podIP: string) => boolean;
+  readonly deliver: (event: HostEvent<'probes'>) => void;
+}
+
+export function createProbes(options: ProbesOptions): ProbesPort & { close(): void } {
+  const running = new Set<AbortController>();
+  return {
+    run(op, request) {
+      const controller = new AbortController();
+      running.add(controller);
+      void attempt(options, request, controller.signal).then((event) => {
+        controller.abort();
+        if (running.delete(controller)) options.deliver({ type: 'host', port: 'probes', op, event });
+      });
+    },
+    close() {
+      for (const controller of running) controller.abort();
+      running.clear();
+    },
+  };
+}
+
+/** Aborting `signal` releases the timer and every connection and command that the attempt opened. */
+async function attempt(options: ProbesOptions, request: ProbeRequest, signal: AbortSignal): Promise<ProbeResult> {
+  const { action, podIP, timeoutMs } = request;
+  const relayed = action.type !== 'exec' && action.host === podIP && !options.reaches(podIP);
+  // The relay reports a refusal but not a connection, so one that stays open has connected.
+  const late = relayed && action.type === 'tcp' ? success
+    : failure(`${describe(action)}: timed out after ${timeoutMs / 1000}s`);
+  const timeout = new Promise<ProbeResult>((resolve) => {
+    // After a stall of this process, an answer that has already arrived is read first.
+    const timer = setTimeout(() => setImmediate(resolve, late), timeoutMs + (relayed ? probeLimits.relaySlackMs : 0));
+    signal.addEventListener('abort', () => clearTimeout(timer));
+  });
+  try {
+    return await Promise.race([check(options, request, relayed, signal), timeout]);
+  } catch (error) {
+    return failure(`${describe(action)}: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+async function check(
+  { flows }: ProbesOptions, { action, container, sandbox }: ProbeRequest, relayed: boolean, signal: AbortSignal,
+): Promise<ProbeResult> {
+  const opened: Duplex[] = [];
+  signal.addEventListener('abort', () => opened.forEach((stream) => stream.destroy()));
+  const track = <Stream extends Duplex>(stream: Stream): Stream => {
+    opened.push(stream);
+    // Errors matter only until there is a result, and each check listens for them until then.
+    return stream.on('error', () => {});
+  };
+  if (action.type === 'exec') {
+    const { command } = action;
+    const target = { kind: 'exec', container, command, stdin: false, stdout: true, stderr: true, tty: false } as const;
+    return checkCommand(track(flows.open(target)));
+  }
+  const dial = (port: number): Duplex =>
+    track(relayed ? flows.open({ kind: 'dial', sandbox, port }) : connect({ host: action.host, port }));
+  if (action.type === 'http') return checkHttp(action, dial);
+  if (action.type === 'grpc') return checkGrpc(action, dial(action.port));
+  await (relayed ? once(dial(action.port).end().resume(), 'end') : once(dial(action.port), 'connect'));
+  return success;
+}
+
+async function checkCommand(stream: FlowStream): Promise<ProbeResult> {
+  let output = '';
+  stream.setEncoding('utf8').on('data', (text: string) => {
+    output += text.slice(0, probeLimits.outputBytesMax - output.length);
+  });
+  try {
+    await once(stream, 'end');
+  } catch (error) {
+    return { outcome: 'unknown', message: (error as Error).message };
+  }
+  return stream.exitCode === 0 ? success : failure(output.trimEnd() || `command exited with ${stream.exitCode}`);
+}
+
+function describe(action: ProbeAction): string {
+  if (action.type === 'exec') return `command "${action.command.join(' ')}"`;
+  if (action.type === 'http') return `Get "${urlOf(action)}"`;
+  return `dial tcp ${action.host}:${action.port}`;
+}
