@@ -89,6 +89,7 @@ function perform(world: KubeletWorld, command: TranscriptCommand): readonly stri
     case 'printed': return world.host.output(word);
     case 'stray': return stray(world, word);
     case 'half-made': return halfMade(world, word);
+    case 'condition': return setCondition(world, word, { type: words[1], status: words[2] });
     case 'node-patch': return patchNode(world, input);
     case 'node-delete': {
       world.write([{ op: 'delete', key: nodeKey }]);
@@ -202,6 +203,13 @@ function status(world: KubeletWorld, name: string, path: string | undefined): re
     value = (value as Record<string, unknown> | undefined)?.[key];
   }
   return stringify(value ?? null).trimEnd().split('\n');
+}
+
+function setCondition(world, name, condition) {
+  const pod = world.pod(name);
+  const conditions = [...pod.status.conditions.filter(({ type }) => type !== condition.type), condition];
+  world.write([updateOp(resources.pods, pod, { ...pod, status: { ...pod.status, conditions } })]);
+  return advance(world, 100);
 }
 
 const nodeKey = objectKey(resources.nodes, '', 'n1');

@@ -1,0 +1,142 @@
+// The probes adapter against real servers on loopback, connecting directly and through the container runtime.
+
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import http from 'node:http';
+import http2 from 'node:http2';
+import https from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createAuthority } from '../../runtime/http/certificates.ts';
+import { createProbes } from '../../runtime/ports/probes.ts';
+import { createFlowStreams } from '../../runtime/ports/probes/flow-streams.ts';
+import { createProcessRuntime } from '../../runtime/ports/process.ts';
+
+const host = '127.0.0.1', dir = mkdtempSync(join(tmpdir(), 'shoal-probes-'));
+const pending = new Map(), servers = [], ports = {};
+const flows = createFlowStreams(() => runtime);
+const runtime = createProcessRuntime({
+  dir, hostIP: host, deliver: flows.intercept((event) => pending.get(event.op)?.(event.value)),
+});
+let sandbox, container, lastRequest;
+
+function call(request) {
+  const op = `op-${pending.size}`;
+  return new Promise((resolve) => {
+    pending.set(op, resolve);
+    runtime.call(op, request);
+  });
+}
+
+function probe(action, direct = true, timeoutMs = 20_000) {
+  return new Promise((resolve) => {
+    const deliver = ({ event }) => resolve(`${event.outcome} ${event.message}`.trim());
+    createProbes({ flows, reaches: () => direct, deliver })
+      .run('op', { container, sandbox, podIP: host, action: { host, ...action }, timeoutMs });
+  });
+}
+
+function serveHttp(request, response) {
+  lastRequest = request;
+  const location = { '/moved': '/500', '/loop': '/loop', '/away': 'http://127.0.0.2:1/' }[request.url];
+  if (location !== undefined) response.writeHead(302, { location }).end();
+  else if (request.url === '/endless') response.write(Buffer.alloc(1 << 20));
+  else if (request.url !== '/hang') response.writeHead(parseInt(request.url.slice(1))).end('body');
+}
+
+function serveGrpc(request, response) {
+  request.once('data', (frame) => {
+    const status = { '00000000020a00': 1, '00000000040a026462': 2 }[frame.toString('hex')];
+    response.addTrailers(status ? { 'grpc-status': 0 } : { 'grpc-status': 5, 'grpc-message': 'unknown%20service' });
+    response.end(Buffer.from(status ? [0, 0, 0, 0, 2, 8, status] : []));
+  });
+}
+
+async function listen(server) {
+  servers.push(server);
+  await once(server.listen(0, host), 'listening');
+  return server.address().port;
+}
+
+test.before(async () => {
+  ports.http = await listen(http.createServer(serveHttp));
+  ports.https = await listen(https.createServer(await createAuthority('test'), serveHttp));
+  ports.grpc = await listen(http2.createServer(serveGrpc));
+  ports.closed = await listen(http.createServer());
+  servers.pop().close();
+  const pod = { namespace: 'default', name: 'web', uid: 'web' };
+  sandbox = await call({ call: 'create-sandbox', sandbox: { pod, attempt: 0, hostname: 'web', hostNetwork: true, ports: [] } });
+  container = await call({
+    call: 'create-container',
+    container: {
+      pod, sandbox, name: 'main', attempt: 0, image: 'shoal.dev/host', command: ['sleep', '300'], args: [], env: [],
+      workingDir: dir, cpuRequestMilli: 1000, cpuLimitMilli: 0, memoryLimitBytes: 0, stdin: false, tty: false,
+    },
+  });
+  await call({ call: 'start-container', id: container });
+});
+
+test.after(async () => {
+  await call({ call: 'remove-sandbox', id: sandbox });
+  await runtime.close();
+  for (const server of servers) server.close();
+  rmSync(dir, { recursive: true });
+});
+
+const get = (path, more) => ({ type: 'http', scheme: 'http', port: ports.http, path, headers: [], ...more });
+
+for (const [route, direct] of [['direct', true], ['relayed', false]]) {
+  test(`${route}: HTTP status codes, redirects, headers and TLS`, async () => {
+    for (const path of ['/200', '399', '/away', '/endless']) assert.is(await probe(get(path), direct), 'success', path);
+    assert.is(await probe(get('/400'), direct), 'failure HTTP probe failed with statuscode: 400');
+    assert.is(await probe(get('/moved'), direct), 'failure HTTP probe failed with statuscode: 500');
+    assert.is(await probe(get('/500', { anyStatus: true }), direct), 'success');
+    assert.match(await probe(get('/loop'), direct), /^failure .*stopped after 10 redirects/);
+    const headers = [{ name: 'host', value: 'shop.test' }, { name: 'Accept', value: '' }];
+    assert.is(await probe(get('/200?a=b c', { scheme: 'https', port: ports.https, headers }), direct), 'success');
+    assert.is(lastRequest.url, '/200?a=b%20c');
+    assert.equal({ ...lastRequest.headers }, { 'host': 'shop.test', 'user-agent': 'kube-probe/1.36', 'connection': 'close' });
+  });
+
+  test(`${route}: TCP and gRPC`, async () => {
+    const grpc = (service, port = ports.grpc) => probe({ type: 'grpc', port, service }, direct);
+    assert.is(await probe({ type: 'tcp', port: ports.http }, direct), 'success');
+    assert.is(await grpc(''), 'success');
+    assert.is(await grpc('db'), 'failure service unhealthy (responded with "NOT_SERVING")');
+    assert.match(await grpc('x'.repeat(200)), 'code = 5 desc = unknown service');
+  });
+
+  test(`${route}: a closed port, the wrong protocol and a bad header are failures`, async () => {
+    for (const action of [get('/'), get('/', { scheme: 'https' }), { type: 'tcp' }, { type: 'grpc', service: '' }]) {
+      assert.match(await probe({ ...action, port: ports.closed }, direct), /^failure .*ECONNREFUSED/);
+    }
+    const wrong = [
+      get('/', { scheme: 'https' }), get('/', { port: ports.grpc }), { type: 'grpc', port: ports.http, service: '' },
+      get('/200', { headers: [{ name: 'A', value: 'b\r\nC: d' }] }),
+    ];
+    for (const action of wrong) assert.match(await probe(action, direct), /^failure (?!.*timed out)/);
+  });
+}
+
+test('a server that never answers times out', async () => {
+  assert.match(await probe(get('/hang'), true, 50), /^failure .*timed out/);
+  assert.match(await probe({ type: 'grpc', service: '', port: await listen(http2.createServer()) }, true, 50), 'timed out');
+});
+
+test('a command is judged by its exit code, its output is bounded, and it is killed at its timeout', async () => {
+  const exec = (script, timeoutMs) => probe({ type: 'exec', command: ['sh', '-c', script] }, true, timeoutMs);
+  assert.is(await exec('true'), 'success');
+  assert.is(await exec('echo sick >&2; exit 3'), 'failure sick');
+  assert.is(await exec('head -c 3000000 /dev/zero | tr "\\0" x; exit 1'), `failure ${'x'.repeat(10 * 1024)}`);
+  while (!existsSync(join(dir, 'pid'))) {
+    assert.match(await exec('echo $$ > new; mv new pid; exec sleep 300', 300), 'timed out');
+  }
+  const entry = `/proc/${readFileSync(join(dir, 'pid'), 'utf8').trim()}`;
+  for (let tries = 0; existsSync(entry) && tries < 500; tries++) await sleep(20);
+  assert.not.ok(existsSync(entry));
+});
+
+test.run();
