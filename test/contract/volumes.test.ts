@@ -60,7 +60,7 @@ test('a reader sees all of one version or all of the next', async () => {
     do {
       const seen = ['first', 'sub/last', 'first'].map((name) => fs.readFileSync(join(path, name), 'utf8')).map(Number);
       assert.ok(n - 1 <= seen[0] && seen[0] <= seen[1] && seen[1] <= seen[2], String(seen));
-    } while (!await Promise.race([update, new Promise(setImmediate)]));
+    } while (!await Promise.race([update, new Promise((resolve) => setImmediate(resolve))]));
   }
   assert.equal(fs.readdirSync(path).sort().slice(1), ['..data', 'first', 'sub']);
 });
