@@ -17,6 +17,8 @@ export const volumeLimits = {
   tokenAgeMsMax: 24 * 3_600_000,
   /** Directory levels walked in a volume. Each holds a file descriptor. */
   directoryDepthMax: 256,
+  /** Entries of a host directory in which a process container needs a mount point. Each costs a mount. */
+  standInEntriesMax: 2_048,
   /** Credentials tried for one pull. Each failed attempt costs a round trip to the registry. */
   pullCredentialsMax: 16,
   /** Time for a Docker credential helper, which may be waiting for a passphrase that nobody will type. */

@@ -21,6 +21,7 @@ import { commandLine, imageId, refusal } from './process/image.ts';
 import type { Builtins } from './process/image.ts';
 import { createLogReader } from './process/logs.ts';
 import type { LogReader } from './process/logs.ts';
+import { openMountNamespaces } from './process/mount-namespace.ts';
 import { ownIdentity } from './proc.ts';
 import { openRecords, recordId, sandboxFact } from './process/record.ts';
 import type { SandboxRecord } from './process/record.ts';
@@ -129,6 +130,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
   const warn = options.log ?? (() => {});
   const own: PodIdentity = { namespace: '', name: dir, uid: '' };
   const groups = openControlGroups(`shoal-${recordId('sandbox', own, '', 0).slice(0, 12)}`, warn);
+  const namespaces = openMountNamespaces(dir, warn);
   const tools = findTools();
   const machine: Machine = {
     records, groups, builtins, sh: tools.sh, shim: writeShim(dir, tools),
@@ -228,7 +230,9 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     if (commandLine(spec, builtins).length === 0) {
       throw refused(`image "${spec.image}" has no program of its own: the container needs a command`);
     }
-    const record = { id, spec, imageId: image };
+    const mounts = namespaces.select(spec.mounts ?? []);
+    if ('error' in mounts) throw refused(mounts.error);
+    const record = { id, spec: { ...spec, mounts }, imageId: image };
     records.saveContainer(record);
     containers.set(id, createProcessContainer(machine, record));
     return id;

@@ -16,6 +16,9 @@ import { createCollector } from './collector.ts';
 import { commandLine, findProgram } from './image.ts';
 import type { Builtins } from './image.ts';
 import { makeInput } from './input.ts';
+import { enterMounts } from './mount-namespace.ts';
+import { hostPathOf } from './mount-plan.ts';
+import { findTool } from './shim.ts';
 import { isAlive, signalGroup } from '../proc.ts';
 import type { ContainerRecord, Life, Records } from './record.ts';
 import { inTerminal, setSize, tellTerminal } from './terminal.ts';
@@ -212,8 +215,9 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   ): Entry | { readonly code: number; readonly message: string } {
     const cwd = record.spec.workingDir === '' ? join(dir, 'work') : record.spec.workingDir;
     const env = environment(record, dir, place);
-    if (!existsSync(cwd)) return { code: 126, message: `chdir to cwd ("${cwd}"): no such file or directory` };
-    const program = findProgram(name, env['PATH'] ?? '', cwd);
+    const onHost = (path: string): string => hostPathOf(path, record.spec.mounts ?? []);
+    if (!existsSync(onHost(cwd))) return { code: 126, message: `chdir to cwd ("${cwd}"): no such file or directory` };
+    const program = findProgram(name, env['PATH'] ?? '', cwd, onHost);
     if (program === null) {
       return { code: 127, message: `exec: "${name}": executable file not found in $PATH` };
     }
@@ -227,10 +231,20 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     try {
       // `env` finds it as we did, and it is called by the name that it was given: some go by their name.
       const called = name.startsWith('-') ? program : name;
-      return { words: [...words, called, ...args], env, cwd, groups: groups.create(id, record.spec) };
+      return withMounts({ words: [...words, called, ...args], env, cwd, groups: groups.create(id, record.spec) });
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       return { code: 128, message: `control group: ${why}` };
+    }
+  }
+
+  function withMounts(plain: Entry): Entry | { readonly code: number; readonly message: string } {
+    const { mounts = [] } = record.spec;
+    if (mounts.length === 0) return plain;
+    try {
+      return { ...plain, cwd: '/', words: [...enterMounts(dir, mounts, plain.cwd), findTool('env'), ...plain.words] };
+    } catch (error) {
+      return { code: 128, message: `can't mount the container's volumes: ${(error as Error).message}` };
     }
   }
 

@@ -45,10 +45,12 @@ export function commandLine(spec: ContainerSpec, builtins: Builtins): readonly s
 }
 
 /** The program's absolute path, found as a shell would in this PATH; null where there is none. */
-export function findProgram(name: string, path: string, workingDir: string): string | null {
+export function findProgram(
+  name: string, path: string, workingDir: string, onHost: (path: string) => string = (same) => same,
+): string | null {
   const candidates = name.includes('/') ? [isAbsolute(name) ? name : join(workingDir, name)]
     : path.split(':').map((place) => join(isAbsolute(place) ? place : join(workingDir, place), name));
-  return candidates.find(isProgram) ?? null;
+  return candidates.find((candidate) => isProgram(onHost(candidate))) ?? null;
 }
 
 function isProgram(path: string): boolean {

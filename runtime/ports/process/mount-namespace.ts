@@ -1,0 +1,119 @@
+// Gives a process container its volumes in a mount namespace. Without root, that takes a user namespace too.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { apiAccessPath } from '../../../cluster/objects/volumes.ts';
+import type { ContainerMount } from '../../../cluster/ports.ts';
+import { planBinds } from './mount-plan.ts';
+import type { Bind } from './mount-plan.ts';
+import { findTool } from './shim.ts';
+import { quoted } from './terminal.ts';
+
+export interface MountNamespaces {
+  /** The mounts that a container will get, or an error if it needs one that this node can't give it. */
+  select(mounts: readonly ContainerMount[]): readonly ContainerMount[] | { readonly error: string };
+}
+
+const isRoot = (): boolean => process.geteuid?.() === 0;
+/** Building a namespace takes milliseconds. */
+const trialTimeoutMs = 5_000;
+
+/** `dir` is the runtime's directory. */
+export function openMountNamespaces(dir: string, log: (line: string) => void): MountNamespaces {
+  let obstacle: string | null | undefined;
+  let warned = false;
+
+  function findObstacle(needed: boolean): string | null {
+    // A user namespace disables setuid programs, which is too high a price for mounts that nobody asked for.
+    if (!isRoot() && !needed) return 'the peer does not run as root';
+    if (obstacle === undefined) obstacle = tryNamespace(join(dir, 'trial'));
+    return obstacle;
+  }
+
+  return {
+    select(mounts) {
+      if (mounts.length === 0) return mounts;
+      if (mounts.some(({ propagation }) => propagation === 'Bidirectional')) {
+        return { error: 'Bidirectional mount propagation needs Docker' };
+      }
+      const needed = mounts.find(({ optional }) => optional !== true);
+      const reason = findObstacle(needed !== undefined);
+      // Processes keep the host's name, which only the host's own file resolves.
+      if (reason === null) return mounts.filter(({ target, optional }) => target !== '/etc/hosts' || optional !== true);
+      if (needed !== undefined) {
+        const error = `can't mount ${needed.target}, because this peer can't create a mount namespace (${reason}); `
+          + 'run it as root, allow unprivileged user namespaces, or use Docker';
+        return { error };
+      }
+      if (!warned) log(`pods without volumes get no ServiceAccount token and keep the host's resolv.conf: ${reason}`);
+      warned = true;
+      return [];
+    },
+  };
+}
+
+/**
+ * The command that runs its arguments with these mounts, in `cwd`. Each exec builds a namespace of its own from the
+ * same plan, so it can't get ahead of the container's start.
+ */
+export function enterMounts(containerDir: string, mounts: readonly ContainerMount[], cwd: string): readonly string[] {
+  const dir = join(containerDir, 'mounts');
+  const script = join(dir, 'enter.sh');
+  if (!existsSync(script)) {
+    rmSync(dir, { recursive: true, force: true });
+    mkdirSync(join(dir, 'root'), { recursive: true });
+    if (isRoot() && mounts.some(({ target }) => target === apiAccessPath)) createSecretsDirectory();
+    const binds = planBinds(mounts, dir).map((bind) => ({ ...bind, target: join(dir, 'root', bind.target) }));
+    writeFileSync(join(dir, 'fstab'), binds.map(fstabLine).join(''));
+    writeFileSync(script, enterScript(dir, binds, cwd));
+  }
+  const user = isRoot() ? [] : ['--map-root-user'];
+  return [findTool('unshare'), ...user, '--mount', '--propagation', 'slave', findTool('sh'), script];
+}
+
+/** Every pod mounts a token. Without this directory all of /run would get a stand-in, and hide the sockets made there. */
+function createSecretsDirectory(): void {
+  try {
+    mkdirSync('/var/run/secrets', 0o755);
+  } catch {
+    // It exists, or /run is read-only.
+  }
+}
+
+function fstabLine({ source, target, mayVanish }: Bind): string {
+  const escape = (path: string): string =>
+    path.replace(/[ \t\r\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`);
+  return `${escape(source)} ${escape(target)} none rbind${mayVanish === true ? ',nofail' : ''}\n`;
+}
+
+function enterScript(dir: string, binds: readonly Bind[], cwd: string): string {
+  const run = (tool: string, ...args: string[]): string => [findTool(tool), ...args].map(quoted).join(' ');
+  const root = join(dir, 'root');
+  const ownUser = isRoot() ? '' : run('unshare', `--map-user=${process.geteuid?.()}`, `--map-group=${process.getegid?.()}`);
+  return [
+    'set -e',
+    run('mount', '--no-mtab', '--all', '--fstab', join(dir, 'fstab')),
+    // A remount keeps flags such as nosuid, which a user namespace may not drop.
+    ...binds.filter(({ readOnly }) => readOnly).map(({ target }) => run('mount', '--no-mtab', '-o', 'remount,bind,ro', target)),
+    `cd ${quoted(root)}`,
+    run('pivot_root', '.', '.'),
+    run('umount', '--no-mtab', '--no-canonicalize', '--lazy', '.'),
+    `cd ${quoted(cwd)}`,
+    `exec ${ownUser} "$@"\n`,
+  ].join('\n');
+}
+
+/** Null if it works, or else why not. */
+function tryNamespace(dir: string): string | null {
+  try {
+    const [program = '', ...args] = enterMounts(dir, [], '/');
+    const { status, stderr, error } = spawnSync(program, [...args, findTool('env')],
+      { env: {}, encoding: 'utf8', timeout: trialTimeoutMs });
+    return status === 0 ? null : error?.message ?? stderr.trim();
+  } catch (error) {
+    return (error as Error).message;
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
