@@ -39,7 +39,7 @@ for (const [args, pattern] of [
   ['replay', /missing required argument 'file'/],
   ['replay package.json', /^sim: package.json has version "\d/],
   ['shrink /nowhere.json', /can't be read/],
-  ['check --seeds 1..2 --share 200%', /It must be a share/],
+  ['check --seeds 1..2 --share 200%', /It must be a fraction/],
   ['run --mutant nobody', /^sim: there is no mutant "nobody"/],
 ] as const) {
   test(`wrong flags are exit code 2 and a line that says why: sim ${args}`, () => {

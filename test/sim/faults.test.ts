@@ -260,7 +260,7 @@ for (const [change, message] of [
   [withFault({ kind: 'clog', links: [[1, 1]] }), 'faults[0].links[0]: two different peers'],
   [withFault({ kind: 'crash', peers: [2, 2] }), 'faults[0].peers: each once, not 2 twice'],
   [withFault({ kind: 'clock-rate', peer: 1, driftPpm: 200_000 }),
-    'faults[0].driftPpm: at most 140000 either way, not 200000: the leader\'s lease bears no more'],
+    'faults[0].driftPpm: at most 140000 either way, not 200000: the leader\'s lease is unsafe beyond that'],
   [withFault({ kind: 'late', peer: 2 }), 'faults[0].atMs: 0: a late machine is late from the beginning'],
   [withFault({ kind: 'flap', links: [], everyMs: 0, downMs: 0 }), 'faults[0].everyMs: a number, 1 to'],
 ] as const) {
