@@ -10,6 +10,7 @@ import { replayCommand } from './cli/replay.ts';
 import { reportCommand } from './cli/report.ts';
 import { runCommand } from './cli/run.ts';
 import { scaleCommand } from './cli/scale.ts';
+import { schemaCommand } from './cli/schema.ts';
 import { shrinkCommand } from './cli/shrink.ts';
 import { sumCommand } from './cli/sum.ts';
 import { swarmCommand } from './cli/swarm.ts';
@@ -25,6 +26,7 @@ The default command is \`run\`; \`sim run --help\` lists its flags.
 Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or input.
 
 Examples
+  sim run scenario.yaml --page outage.html            measure your applications under your faults
   sim run --seed 7 --peers 5 --minutes 10             test Shoal itself under random faults
   sim swarm --seeds 1..1000 --workers 2 --save-failures failures
   sim replay failures/seed-7.json --trace             repeat a saved run and print every event
@@ -40,7 +42,7 @@ for (const out of [process.stdout, process.stderr]) out.on('error', () => proces
 
 const commands = [
   swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
-  mutantsCommand, scaleCommand,
+  mutantsCommand, scaleCommand, schemaCommand,
 ];
 add(runCommand(), { isDefault: true });
 for (const make of commands) add(make());

@@ -76,7 +76,8 @@ export function runScale(options: ScaleOptions): World {
   return world;
 }
 
-function scalePlan({ seed, peers }: ScaleOptions): FaultPlan {
+/** A cluster that is formed from the start, with fast links and disks, and no faults or users. */
+export function scalePlan({ seed, peers }: Pick<ScaleOptions, 'seed' | 'peers'>): FaultPlan {
   return {
     version: 1, seed, peers, minutes: 60, healMs: 0, boundMs: phaseMsMax, classes: [], users: [],
     formed: true,

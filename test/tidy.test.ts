@@ -11,7 +11,7 @@ import * as assert from 'uvu/assert';
 interface Source { readonly path: string; readonly text: string; readonly code: string;
   readonly imports: readonly string[] }
 
-const folders = ['cluster', 'actors', 'runtime', 'sim', 'test', 'bench', 'tools'];
+const folders = ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'];
 const sources: readonly Source[] = folders.flatMap((folder) =>
   globSync(`${folder}/**/*.ts`)).sort().map(read);
 const core = sources.filter((source) => /^(cluster|actors)\//.test(source.path));
@@ -20,10 +20,11 @@ const core = sources.filter((source) => /^(cluster|actors)\//.test(source.path))
 const arrows: Readonly<Record<string, readonly string[]>> = {
   cluster: ['cluster'],
   actors: ['cluster', 'actors'],
-  runtime: ['cluster', 'actors', 'runtime'],
-  sim: ['cluster', 'actors', 'sim'],
-  test: ['cluster', 'actors', 'runtime', 'sim', 'test', 'bench', 'tools'],
-  bench: ['cluster', 'actors', 'runtime', 'sim', 'test', 'bench'],
+  sdk: ['cluster', 'sdk'],
+  runtime: ['cluster', 'actors', 'sdk', 'runtime'],
+  sim: ['cluster', 'actors', 'sdk', 'sim'],
+  test: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'],
+  bench: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench'],
   tools: ['cluster', 'tools'],
 };
 
@@ -39,6 +40,7 @@ const entries = [/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|differential)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/,
+  /^(runtime|sim)\/index\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */

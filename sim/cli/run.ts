@@ -1,7 +1,7 @@
 // `sim run`, and what `sim` does without a command: one run. It prints the plan first, then the verdict.
 
 import { Command, Option } from 'commander';
-import { readRecipe, writeArtefact } from '../artefact.ts';
+import { BadInput, readRecipe, writeArtefact } from '../artefact.ts';
 import type { Recipe } from '../artefact.ts';
 import type { FaultPlan } from '../faults/plan.ts';
 import { ranElsewhere } from '../mutants/launch.ts';
@@ -10,9 +10,11 @@ import { runPlan } from '../run.ts';
 import type { RunResult } from '../run.ts';
 import { draw, drawFlags, drawText, range, seed, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
+import { outputFlags } from './outputs.ts';
+import type { OutputFlags } from './outputs.ts';
 import { swarm } from './swarm.ts';
 
-interface RunFlags extends DrawFlags {
+interface RunFlags extends DrawFlags, OutputFlags {
   readonly seed: number;
   readonly trace?: boolean;
   readonly twin?: boolean;
@@ -25,20 +27,38 @@ interface RunFlags extends DrawFlags {
 
 /** What peers said last, before a violation: so many lines. */
 const notesMax = 40;
+const scenarioOnlyFlags = ['--output', '--page'];
+const scenarioFlags = ['--seed', '--seeds', '--keep-going', ...scenarioOnlyFlags];
 
 export function runCommand(): Command {
-  return drawFlags(new Command('run')
-    .description('run one seed or a saved plan')
+  return drawFlags(outputFlags(new Command('run'))
+    .description('run a scenario file, or test Shoal itself with a seed or a saved plan')
+    .argument('[scenario]', `a YAML file of nodes, manifests and faults; takes ${scenarioFlags.join(', ')}`)
     .option('--seed <n>', 'the random seed', seed, 1)
     .option('--trace', 'print a line per event')
     .option('--twin', 'also run without faults, and compare the final states')
     .addOption(new Option('--plan <file>', 'run the fault plan in this file instead of a random one')
       .conflicts(['seed', 'seeds', 'peers', 'minutes', 'classes', 'users']))
     .option('--save <file>', 'save the fault plan and the result, to edit or replay'))
-    .option('--seeds <a..b>', 'the same as `sim swarm`', range)
+    .option('--seeds <a..b>', 'run a range of seeds, such as 1..100', range)
     .option(...workersOption)
     .option('--keep-going', 'with --seeds, continue after a failure')
-    .action(run);
+    .action(dispatch);
+}
+
+async function dispatch(file: string | undefined, flags: RunFlags, command: Command): Promise<void> {
+  const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli')
+    .map(({ long = '' }) => long);
+  if (file === undefined) {
+    const stray = given.find((flag) => scenarioOnlyFlags.includes(flag));
+    if (stray !== undefined) throw new BadInput(`${stray} needs a scenario file`);
+    return run(flags);
+  }
+  const stray = given.find((flag) => !scenarioFlags.includes(flag));
+  if (stray !== undefined) throw new BadInput(`a scenario takes ${scenarioFlags.join(', ')}, but not ${stray}`);
+  if (given.includes('--seed') && given.includes('--seeds')) throw new BadInput('give either --seed or --seeds');
+  const { runScenarioFile } = await import('./scenario.ts');
+  return runScenarioFile(file, { ...flags, seed: given.includes('--seed') ? flags.seed : undefined });
 }
 
 async function run(flags: RunFlags): Promise<void> {

@@ -1,0 +1,15 @@
+# Each node in turn is drained and rebooted. The web tier must stay within its disruption budget.
+duration: 5m
+nodes:
+  - {count: 3, zones: [a, b, c]}
+manifests: [shop.yaml]
+faults:
+  - {at: 10s, drain: node node-1, for: 70s}
+  - {at: 45s, shutdown: node node-1, for: 25s}
+  - {at: 100s, drain: node node-2, for: 70s}
+  - {at: 135s, shutdown: node node-2, for: 25s}
+  - {at: 190s, drain: node node-3, for: 70s}
+  - {at: 225s, shutdown: node node-3, for: 25s}
+expect:
+  - {app: web, minReady: 5, maxBudgetViolations: 0}
+  - {app: db, minReady: 2}

@@ -1,0 +1,51 @@
+// Runs one XState actor for each object, on the environment's clock, and restarts those that fail.
+
+import { createActor } from 'xstate';
+import type { AnyActorRef } from 'xstate';
+import type { KubeObject } from '../cluster/objects/types.ts';
+import type { ControllerContext, Driver, MachineController } from './controller.ts';
+import { messageOf } from './environment.ts';
+import type { Cancel, Clock } from './environment.ts';
+import { retryDelayMs, sdkLimits } from './limits.ts';
+
+interface Child { object: KubeObject; failures: number; actor?: AnyActorRef; cancelRestart?: Cancel }
+
+export function createSupervisor({ machine }: MachineController, context: ControllerContext, clock: Clock): Driver {
+  const children = new Map<string, Child>();
+  const actorClock = {
+    setTimeout: (work: () => void, ms: number): Cancel => clock.after(ms, work),
+    clearTimeout: (cancel: Cancel): void => cancel(),
+  };
+
+  function start(child: Child): void {
+    const startedMs = clock.now();
+    const input = { ...context, object: structuredClone(child.object) };
+    child.actor = createActor(machine, { clock: actorClock, input });
+    child.actor.subscribe({
+      error(error) {
+        context.log(`the machine for ${child.object.metadata.name} failed: ${messageOf(error)}; restarting it`);
+        if (clock.now() - startedMs > sdkLimits.retryMsMax) child.failures = 0;
+        child.cancelRestart = clock.after(retryDelayMs(child.failures), () => start(child));
+        child.failures += 1;
+      },
+    });
+    child.actor.start();
+  }
+
+  return {
+    changed(object) {
+      const child = children.get(object.metadata.uid) ?? { object, failures: 0 };
+      child.object = object;
+      children.set(object.metadata.uid, child);
+      if (child.actor === undefined) start(child);
+      else if (child.actor.getSnapshot().status === 'active') {
+        child.actor.send({ type: 'changed', object: structuredClone(object) });
+      }
+    },
+    deleted(uid) {
+      children.get(uid)?.cancelRestart?.();
+      children.get(uid)?.actor?.stop();
+      children.delete(uid);
+    },
+  };
+}

@@ -1,0 +1,33 @@
+// The output flags that scenarios and rehearsals share.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import type { Command } from 'commander';
+import { messageOf } from '../../sdk/environment.ts';
+import { BadInput } from '../artefact.ts';
+
+export interface OutputFlags { readonly output: 'table' | 'json' | 'csv'; readonly page?: string }
+
+export function outputFlags(command: Command): Command {
+  return command
+    .addOption(new Option('-o, --output <format>', 'how to print the results')
+      .choices(['table', 'json', 'csv']).default('table'))
+    .option('--page <file.html>', 'also write a page with charts', pageName);
+}
+
+/** Keeps `--page cluster.yaml` from overwriting the input. */
+function pageName(file: string): string {
+  if (!/\.html?$/i.test(file)) throw new InvalidArgumentError('The name must end in .html.');
+  return file;
+}
+
+export function writePage(file: string, page: string): void {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, page);
+  } catch (error) {
+    throw new BadInput(`cannot write ${file}: ${messageOf(error)}`);
+  }
+  console.error(`Wrote ${file}`);
+}

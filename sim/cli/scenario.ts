@@ -1,0 +1,44 @@
+// `sim run FILE`: runs a scenario for one seed or a range of them.
+
+import { scenarioCsv, scenarioPage, scenarioText } from '../output/scenario.ts';
+import { plural } from '../output/table.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import { runLoaded } from '../runner/run.ts';
+import { loadScenario } from '../scenario/load.ts';
+import { writePage } from './outputs.ts';
+import type { OutputFlags } from './outputs.ts';
+import { bar, createProgressLine } from './progress.ts';
+
+interface ScenarioFlags extends OutputFlags {
+  readonly seed: number | undefined;
+  readonly seeds?: readonly [number, number];
+  readonly keepGoing?: boolean;
+}
+
+export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
+  const scenario = await loadScenario(file);
+  const [first, last] = flags.seeds ?? [flags.seed ?? scenario.seed, flags.seed ?? scenario.seed];
+  const progress = createProgressLine(process.stderr);
+  const failed: number[] = [];
+  /** The first run that failed, or else the last. */
+  let shown: ScenarioResult | undefined;
+  let runs = 0;
+  for (let seed = first; seed <= last && (failed.length === 0 || flags.keepGoing === true); seed += 1) {
+    progress.show(`${bar(runs, last - first + 1)} seed ${seed}, ${failed.length} failed`, null);
+    const result = await runLoaded(scenario, { seed }).finally(progress.end);
+    if (flags.output === 'json') console.log(JSON.stringify(result, null, flags.seeds === undefined ? 2 : 0));
+    if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: runs === 0 }));
+    if (failed.length === 0) shown = result;
+    if (!result.passed) failed.push(seed);
+    runs += 1;
+  }
+  if (shown === undefined) return;
+  if (flags.output === 'table') console.log(scenarioText(shown));
+  if (flags.output === 'csv') for (const warning of shown.warnings) console.error(`Warning: ${warning}`);
+  if (flags.seeds !== undefined) {
+    const verdict = failed.length === 0 ? 'all passed' : `failed: ${failed.join(' ')}. Repeat one with --seed ${failed[0]}`;
+    console.error(`\n${plural(runs, 'seed')} run; ${verdict}`);
+  }
+  if (flags.page !== undefined) writePage(flags.page, scenarioPage(shown));
+  process.exitCode = failed.length === 0 ? 0 : 1;
+}

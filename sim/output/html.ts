@@ -1,0 +1,55 @@
+// Builds HTML and SVG in which every interpolated value is escaped, and wraps it into a self-contained page.
+
+export interface Markup { readonly markup: string }
+export type Content = Markup | string | number | readonly Content[];
+
+export const html = (strings: TemplateStringsArray, ...values: Content[]): Markup =>
+  ({ markup: String.raw({ raw: strings }, ...values.map(render)) });
+
+function render(content: Content): string {
+  if (typeof content !== 'object') return String(content).replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  return 'markup' in content ? content.markup : content.map(render).join('');
+}
+
+export function htmlTable([header = [], ...rows]: readonly (readonly Content[])[]): Markup {
+  return html`<div class="scroll"><table>
+    <thead><tr>${header.map((cell) => html`<th scope="col">${cell}</th>`)}</tr></thead>
+    <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody>
+  </table></div>`;
+}
+
+export const listSection = (title: string, items: readonly Content[]): Content =>
+  items.length === 0 ? '' : html`<h2>${title}</h2><ul>${items.map((item) => html`<li>${item}</li>`)}</ul>`;
+
+export function htmlPage(title: string, body: Markup): string {
+  return html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<title>${title}</title>
+<style>
+  :root {
+    color-scheme: light dark;
+    --ready: light-dark(#1565c0, #79b8ff); --good: light-dark(#1a7f37, #56d364); --bad: light-dark(#c62828, #ff8078);
+    --warn: light-dark(#9a6700, #e3b341); --muted: light-dark(#59636e, #9ea7b3); --rule: light-dark(#d8dee4, #363c44);
+  }
+  body { font: 15px/1.5 system-ui, sans-serif; max-width: 1000px; margin: 1.5rem auto; padding: 0 1rem; }
+  h1 { font-size: 1.5rem; margin: 0; overflow-wrap: anywhere; }
+  h2 { font-size: 1.15rem; margin: 1.6rem 0 .4rem; }
+  p, figure { margin: .5rem 0; }
+  pre { white-space: pre-wrap; overflow-wrap: anywhere; margin: .3rem 0; }
+  table { border-collapse: collapse; width: 100%; font-variant-numeric: tabular-nums; }
+  th, td { text-align: left; vertical-align: top; padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--rule); }
+  svg { display: block; min-width: 680px; font-size: 12px; }
+  svg text { fill: currentColor; }
+  .scroll { overflow-x: auto; }
+  .ready { color: var(--ready); } .good { color: var(--good); } .bad { color: var(--bad); }
+  .warn { color: var(--warn); } .muted { color: var(--muted); }
+</style>
+</head>
+<body><main>${body}</main></body>
+</html>
+`.markup;
+}

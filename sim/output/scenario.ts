@@ -1,0 +1,89 @@
+// The result of a scenario as terminal text, CSV and a page.
+
+import { displayName } from '../runner/result.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import { csvText } from './csv.ts';
+import { html, htmlPage, htmlTable, listSection } from './html.ts';
+import type { Markup } from './html.ts';
+import { chartLegend, replicaChart } from './replica-chart.ts';
+import { plural, printable, textTable } from './table.ts';
+
+/** Of faults and of log lines, in the terminal. JSON and the page have the rest. */
+const linesShownMax = 20;
+
+const csvColumns = [
+  'namespace', 'kind', 'name', 'replicas', 'minReady', 'downtimeSeconds', 'replicaSecondsMissing', 'detectSeconds',
+  'bindSeconds', 'readySeconds', 'recovered', 'podsMoved', 'budgetViolations',
+] as const;
+
+export function scenarioText(result: ScenarioResult): string {
+  const faults = faultLines(result);
+  const hidden = faults.splice(linesShownMax).length;
+  const log = result.passed ? [] : logLines(result).slice(-linesShownMax);
+  const sections = [
+    [`${result.name}: ${summary(result)}`, ...indented([...faults, ...hidden > 0 ? [`and ${hidden} more`] : []])],
+    result.applications.length === 0 ? [] : textTable(measureRows(result, (title) => title.toUpperCase())).split('\n'),
+    [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}`],
+    result.warnings.map((warning) => `Warning: ${warning}`),
+    log.length === 0 ? [] : ['Controller log:', ...indented(log)],
+    result.expectations.map(({ passed, expected, actual }) => `${passed ? 'PASS' : 'FAIL'}  ${expected} (${actual})`),
+  ];
+  return sections.filter((lines) => lines.length > 0).map((lines) => lines.map(printable).join('\n')).join('\n\n');
+}
+
+/** One row for each application of each run. */
+export function scenarioCsv(results: readonly ScenarioResult[], { header = true } = {}): string {
+  return csvText([
+    ...header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum']] : [],
+    ...results.flatMap(({ name, seed, passed, applications, secondsWithoutQuorum }) =>
+      (applications.length === 0 ? [null] : applications).map((application) =>
+        [name, seed, passed, ...csvColumns.map((column) => application?.[column] ?? null), secondsWithoutQuorum])),
+  ]);
+}
+
+export function scenarioPage(result: ScenarioResult): string {
+  const worstFirst = result.applications.toSorted((a, b) =>
+    b.downtimeSeconds - a.downtimeSeconds || b.replicaSecondsMissing - a.replicaSecondsMissing);
+  const verdict = (passed: boolean): Markup => passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
+  const charts = html`<h2>Ready replicas over time</h2>${chartLegend}
+    ${worstFirst.map((application) => html`<figure>
+      <figcaption><b>${displayName(application)}</b>
+        <span class="muted">${application.kind} · downtime ${seconds(application.downtimeSeconds)}</span></figcaption>
+      ${replicaChart(displayName(application), application.timeline, result)}</figure>`)}
+    <h2>Measures</h2>${htmlTable(measureRows(result))}`;
+  return htmlPage(`${result.name} · Shoal scenario`, html`
+    <h1>${result.name}</h1>
+    <p>${result.expectations.length === 0 ? 'No expectations' : verdict(result.passed)} · ${summary(result)}</p>
+    ${worstFirst.length === 0 ? '' : charts}
+    <p>Time without a quorum: ${seconds(result.secondsWithoutQuorum)}</p>
+    ${listSection('Expectations', result.expectations.map(({ passed, expected, actual }) =>
+      html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>`))}
+    ${listSection('Warnings', result.warnings)}
+    ${listSection('Faults', faultLines(result))}
+    ${listSection('Controller log', logLines(result))}`);
+}
+
+const seconds = (value: number | null): string => value === null ? '-' : `${Number(value.toFixed(1))} s`;
+const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+const logLines = ({ log }: ScenarioResult): string[] => log.map(({ at, message }) => `${at.toFixed(3)} s  ${message}`);
+
+const summary = ({ seed, durationSeconds, faults }: ScenarioResult): string =>
+  `seed ${seed}, ${seconds(durationSeconds)} simulated, ${plural(faults.length, 'fault')}`;
+
+function faultLines({ faults, durationSeconds }: ScenarioResult): string[] {
+  return faults.map(({ action, target, nodes, from, to }) => {
+    const which = target === `node ${nodes.join()}` ? '' : ` (${nodes.join(', ')})`;
+    return `at ${seconds(from)} ${action} ${target}${which}${to < durationSeconds ? ` for ${seconds(to - from)}` : ''}`;
+  });
+}
+
+function measureRows({ applications }: ScenarioResult, style = (title: string) => title): (string | number)[][] {
+  const header = [
+    'Application', 'Min ready', 'Downtime', 'Replica-s missing', 'Detect', 'Bind', 'Ready', 'Moved', 'Budget violations',
+  ];
+  return [header.map(style), ...applications.map((each) => [
+    displayName(each), `${each.minReady}/${each.replicas}`, seconds(each.downtimeSeconds),
+    each.replicaSecondsMissing.toFixed(1), seconds(each.detectSeconds), seconds(each.bindSeconds),
+    each.recovered ? seconds(each.readySeconds) : 'never', each.podsMoved, each.budgetViolations,
+  ])];
+}

@@ -1,0 +1,62 @@
+// Runs a user's controller beside a simulated cluster, with the faults that controllers meet in production.
+
+import { createRandom, hash32, hashText } from '../../cluster/random.ts';
+import type { Transport } from '../../sdk/environment.ts';
+import { startController } from '../../sdk/start.ts';
+import type { RunningController } from '../../sdk/start.ts';
+import type { HostedController } from '../scenario/load.ts';
+import type { Cluster } from './cluster.ts';
+import { createTransport } from './transport.ts';
+
+const restartMs = 1_000;
+
+export function hostController(cluster: Cluster, hosted: HostedController, log: (message: string) => void): void {
+  const { controller, crashRate, lostReplyRate, watchDelay } = hosted;
+  const { loop } = cluster;
+  const generator = createRandom(hash32(cluster.spec.seed, hashText(controller.name)));
+  const random = (): number => generator.u32() / 2 ** 32;
+  const note = (message: string): void => log(`${controller.name}: ${message}`);
+  const direct = createTransport(cluster.world, loop, () => {
+    const peers = cluster.responsive();
+    return peers[Math.floor(random() * peers.length)];
+  });
+  let running: RunningController | null = null;
+
+  const transport: Transport = {
+    async request(request) {
+      const response = await direct.request(request);
+      if (request.method === 'GET') return response;
+      const write = `${request.method} ${request.path.split('?')[0]} → ${response.status}`;
+      if (running !== null && random() < crashRate) {
+        note(`${write}, then the controller crashed`);
+        running.stop();
+        running = null;
+        loop.after(restartMs, start);
+      } else if (random() < lostReplyRate) {
+        note(`${write}, but the reply was lost`);
+        throw new Error('connection reset by peer');
+      } else note(write);
+      return response;
+    },
+    stream(path, onText, onEnd) {
+      let dueMs = 0, closed = false;
+      const delay = (deliver: () => void): void => {
+        dueMs = Math.max(dueMs, cluster.nowMs() + random() * watchDelay);
+        cluster.world.heap.at(dueMs, () => {
+          loop.wake();
+          if (!closed) deliver();
+        });
+      };
+      const close = direct.stream(path, (text) => delay(() => onText(text)), () => delay(onEnd));
+      return () => {
+        closed = true;
+        close();
+      };
+    },
+  };
+
+  function start(): void {
+    running = startController(controller, { transport, clock: loop, random, log: note });
+  }
+  start();
+}

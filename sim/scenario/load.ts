@@ -1,0 +1,130 @@
+// Turns a scenario file or object into the model that the runner takes, and checks what the schema can't.
+
+import { existsSync } from 'node:fs';
+import { basename, dirname, extname, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { limits } from '../../cluster/limits.ts';
+import { votersFor } from '../../cluster/log/voters.ts';
+import type { YamlPath } from '../../cluster/objects/yaml.ts';
+import type { Timings } from '../../cluster/state/timings.ts';
+import { controllerError } from '../../sdk/controller.ts';
+import type { Controller } from '../../sdk/controller.ts';
+import { messageOf } from '../../sdk/environment.ts';
+import { BadInput } from '../artefact.ts';
+import type { SchedulerSpec } from '../policy/load.ts';
+import { targetError } from './faults.ts';
+import type { FaultRule } from './faults.ts';
+import { check, locator, readChecked } from './file.ts';
+import type { Locate } from './file.ts';
+import { collectManifests } from './manifests.ts';
+import type { Manifest } from './manifests.ts';
+import { expandNodes } from './nodes.ts';
+import type { ScenarioNode } from './nodes.ts';
+import { scenarioSchema } from './schema.ts';
+import type { ControllerFaults, Expectation, ImageRule, ScenarioFile, ScenarioInput } from './schema.ts';
+
+/** An empty cluster. Plain data, so that it can be sent to a worker. */
+export interface ClusterSpec {
+  readonly seed: number;
+  readonly nodes: readonly ScenarioNode[];
+  readonly voters: readonly string[];
+  readonly images: readonly ImageRule[];
+  readonly timings: Timings | undefined;
+  readonly scheduler: SchedulerSpec | undefined;
+  /** Where the scheduling policy's paths start from. */
+  readonly baseDir: string;
+}
+
+export interface HostedController extends ControllerFaults { readonly controller: Controller }
+
+export interface Scenario extends ClusterSpec {
+  readonly name: string;
+  readonly durationMs: number;
+  readonly manifests: readonly Manifest[];
+  readonly controllers: readonly HostedController[];
+  readonly changes: readonly { readonly atMs: number; readonly manifests: readonly Manifest[] }[];
+  readonly faults: readonly FaultRule[];
+  readonly expect: readonly Expectation[];
+  readonly locate: Locate;
+}
+
+type ControllerInput = Omit<NonNullable<ScenarioInput['controllers']>[number], 'module'>
+  & { readonly module: string | Controller };
+
+/** A file name, or the same content as an object, whose paths are relative to the working directory. */
+export type ScenarioSource = string | (Omit<ScenarioInput, 'controllers'> & { controllers?: ControllerInput[] });
+
+/** Rejects with `BadInput` if anything is wrong. */
+export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
+  if (typeof source !== 'string') {
+    const locate = locator(() => 'scenario');
+    return build(check(source, scenarioSchema, locate), '.', locate);
+  }
+  const { value, locate } = readChecked(source, scenarioSchema);
+  return build({ name: basename(source, extname(source)), ...value }, dirname(source), locate);
+}
+
+export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
+  nodes.slice(0, votersFor(nodes.length)).map(({ name }) => name);
+
+async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promise<Scenario> {
+  if (file.nodes.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
+    throw new BadInput(`${locate(['nodes'])}: a cluster has at most ${limits.membersMax} nodes; try \`shoal lab\``);
+  }
+  const nodes = expandNodes(file.nodes);
+  const [mistake] = mistakesIn(file, nodes);
+  if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
+  const manifestsAt = (entries: readonly unknown[], ...parent: YamlPath): Manifest[] =>
+    collectManifests(entries, baseDir, (path) => locate([...parent, ...path]));
+  const { name = 'scenario', seed, images, timings, scheduler, faults, expect } = file;
+  return {
+    name, seed, images, timings, scheduler, faults, expect, nodes, baseDir, locate,
+    durationMs: file.duration,
+    voters: file.voters ?? defaultVoters(nodes),
+    manifests: manifestsAt(file.manifests, 'manifests'),
+    changes: file.changes.map(({ at, apply }, i) => ({ atMs: at, manifests: manifestsAt(apply, 'changes', i, 'apply') })),
+    controllers: await Promise.all(file.controllers.map(async ({ module, ...rates }, i) =>
+      ({ ...rates, controller: await loadController(module, baseDir, locate(['controllers', i, 'module'])) }))),
+  };
+}
+
+function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Generator<[YamlPath, string]> {
+  const names = new Set<string>();
+  for (const [i, group] of file.nodes.entries()) {
+    for (const { name } of expandNodes([group])) {
+      if (names.has(name)) yield [['nodes', i, 'name'], `two nodes are named ${name}; give each group its own name`];
+      names.add(name);
+    }
+  }
+  const votes = votersFor(nodes.length);
+  if (file.voters !== undefined && new Set(file.voters).size !== votes) {
+    yield [['voters'], `a cluster of ${nodes.length} needs exactly ${votes}`];
+  }
+  for (const [i, name] of (file.voters ?? []).entries()) {
+    if (!names.has(name)) yield [['voters', i], `there is no node "${name}"`];
+  }
+  const tooLate = `the run ends at ${file.duration / 1000}s; raise "duration"`;
+  for (const [i, { at }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
+  for (const [i, { action, targets, atMs }] of file.faults.entries()) {
+    if (atMs >= file.duration) yield [['faults', i, 'at'], tooLate];
+    for (const error of targets.flatMap((target) => targetError(target, nodes) ?? [])) {
+      yield [['faults', i, action], error];
+    }
+  }
+}
+
+async function loadController(module: unknown, baseDir: string, place: string): Promise<Controller> {
+  const controller = typeof module === 'string' ? await defaultExport(resolve(baseDir, module), place) : module;
+  if (controller === undefined) throw new BadInput(`${place}: add \`export default defineController({ … })\``);
+  const error = controllerError(controller);
+  if (error !== null) throw new BadInput(`${place}: ${error}`);
+  return controller as Controller;
+}
+
+async function defaultExport(file: string, place: string): Promise<unknown> {
+  try {
+    return (await import(pathToFileURL(file).href)).default;
+  } catch (error) {
+    throw new BadInput(`${place}: cannot load ${file}: ${existsSync(file) ? messageOf(error) : 'no such file'}`);
+  }
+}

@@ -1,0 +1,94 @@
+// The schema of a scenario file. `shoal sim schema` prints it as JSON Schema.
+
+import { z } from 'zod';
+import { parseLabelSelector } from '../../cluster/objects/selector.ts';
+import { schedulerSchema } from '../policy/load.ts';
+import { faultRule } from './faults.ts';
+import { scenarioLimits } from './limits.ts';
+import { nodeGroup } from './nodes.ts';
+import { checkedString, count, duration, positiveDuration, timings } from './values.ts';
+
+const manifests = z.array(z.union(
+  [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
+  'expected a file, a folder or a Kubernetes object',
+));
+
+const imageRule = z.strictObject({
+  match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a time wins.'),
+  pull: duration.optional().describe('Time to pull the image, once on each node.'),
+  startup: duration.optional().describe('Time from the start of a container until it serves and passes probes.'),
+  run: duration.optional().describe('Time until an init container or a container of a Job exits.'),
+});
+
+const chance = z.number().min(0).max(1).default(0);
+
+const controller = z.strictObject({
+  module: z.union([z.string().min(1), z.record(z.string(), z.unknown())], 'expected the path of a module')
+    .describe('A module whose default export is a controller. In code, also the controller itself.'),
+  crashRate: chance.describe('The chance that the controller crashes just after a write, and restarts.'),
+  lostReplyRate: chance.describe('The chance that a write takes effect but its reply is lost.'),
+  watchDelay: duration.prefault(0).describe('Watch events arrive up to this late.'),
+});
+
+const appLimits = {
+  minReady: count.optional().describe('Ready replicas at every moment.'),
+  maxDowntime: duration.optional().describe('Total time with no ready replica.'),
+  maxReplicaSecondsMissing: z.number().min(0).optional(),
+  recoversWithin: duration.optional().describe('Time from each fault until the lost replicas are ready again.'),
+  maxPodsMoved: count.optional(),
+  maxBudgetViolations: count.optional(),
+};
+
+const objectLimits = {
+  atMost: count.optional().describe('The number of these objects at every moment.'),
+  finally: count.optional().describe('Their exact number at the end.'),
+};
+
+const expectation = z.strictObject({
+  app: z.string().optional().describe('NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of a workload, or * for all.'),
+  ...appLimits,
+  objects: z.strictObject({
+    apiVersion: z.string(),
+    kind: z.string(),
+    namespace: z.string().optional(),
+    selector: checkedString((text) => parseLabelSelector(text).ok ? null : 'expected a label selector, such as app=web')
+      .optional(),
+  }).optional(),
+  ...objectLimits,
+  maxTimeWithoutQuorum: duration.optional(),
+}).superRefine((given: Readonly<Record<string, unknown>>, context) => {
+  const reject = (message: string): void => context.addIssue({ code: 'custom', message });
+  if (Object.keys(given).length === 0) reject('give "app", "objects" or "maxTimeWithoutQuorum"');
+  for (const [subject, limits] of Object.entries({ app: Object.keys(appLimits), objects: Object.keys(objectLimits) })) {
+    const limit = limits.find((name) => given[name] !== undefined);
+    if (given[subject] === undefined && limit !== undefined) reject(`"${limit}" needs "${subject}"`);
+    if (given[subject] !== undefined && limit === undefined) reject(`"${subject}" needs one of ${limits.join(', ')}`);
+  }
+});
+
+export const scenarioSchema = z.strictObject({
+  $schema: z.string().optional().describe('For editors.'),
+  name: z.string().optional(),
+  seed: count.default(1),
+  duration: positiveDuration.refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d').prefault('5m')
+    .describe('Simulated time, counted from when the applications have started.'),
+  nodes: z.array(nodeGroup).min(1),
+  voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
+  manifests: manifests.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
+  images: z.array(imageRule).default([]),
+  timings: timings.optional(),
+  scheduler: schedulerSchema.optional(),
+  controllers: z.array(controller).default([]),
+  changes: z.array(z.strictObject({ at: duration, apply: manifests.min(1) })).default([])
+    .describe('Manifests to apply during the run, such as a rollout.'),
+  faults: z.array(faultRule).default([]),
+  expect: z.array(expectation).default([]),
+}).meta({ title: 'Shoal scenario' });
+
+export type ScenarioInput = z.input<typeof scenarioSchema>;
+export type ScenarioFile = z.output<typeof scenarioSchema>;
+export type ImageRule = z.output<typeof imageRule>;
+export type Expectation = z.output<typeof expectation>;
+export type ControllerFaults = Omit<z.output<typeof controller>, 'module'>;
+
+export const scenarioJsonSchema = (): object => z.toJSONSchema(scenarioSchema, { io: 'input', target: 'draft-7' });
