@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { authorityIn } from '../cluster/api/access/authority.ts';
 import { versionInfo } from '../cluster/api/model/version.ts';
 import { nodeName } from '../cluster/ids.ts';
+import { networkConfigObject } from '../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../cluster/log/log.ts';
 import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
 import { createPeer } from '../actors/peer.ts';
@@ -21,6 +22,7 @@ import {
 import { openAudit } from './audit.ts';
 import { installedDescriptions, makeDefinitionsAhead } from './descriptions.ts';
 import { createLoopWatch } from './loop.ts';
+import { initialNetworkConfig, openTraffic } from './network-settings.ts';
 import { countBuffersWithHeap } from './node-flags.ts';
 import { processFigures } from './process-figures.ts';
 import { createAuthority, renewalMs } from './http/certificates.ts';
@@ -39,7 +41,6 @@ import { createProbes } from './ports/probes.ts';
 import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
 import { createOutbound } from './ports/outbound.ts';
-import { createTraffic } from './ports/traffic.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
 
@@ -64,20 +65,23 @@ export async function startPeer(dir: string, given: Settings,
   writeSettings(dir, given);
   const network = await createNetwork({ dir, listen: [given.listen], deliver: events.deliver });
   const flows = createFlowStreams((): ContainersPort => containers);
+  const traffic = await openTraffic(given, network.peerId, log);
   const containers = await openContainers({
+    podNetwork: traffic,
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
     hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
   });
-  const probes = createProbes({ flows, reaches: () => true, deliver: events.deliver });
+  const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver: events.deliver });
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(log);
-  const traffic = createTraffic({ owner: network.peerId, hostIP: settings.hostIP, log });
   const clients = createClients(events.deliver);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
   const dns = createDns({ deliver: events.deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
+  traffic.onGateway(dns.setAddress);
   const ports: Ports = {
+    podNetwork: traffic,
     dns, probes,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
@@ -266,7 +270,8 @@ function peerConfig(dir: string, settings: Settings,
       containerRuntimeVersion: containers.version,
     },
     join: settings.join,
-    founding: authority === null ? [] : [authorityObject(authority), tokenKeysObject()],
+    founding: authority === null ? []
+      : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
   };
 }
 

@@ -6,6 +6,7 @@ import {
 } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { join } from 'node:path';
+import type { NetworkConfig } from '../cluster/objects/network-config.ts';
 
 
 export type RuntimeChoice = 'auto' | 'docker' | 'process';
@@ -18,6 +19,8 @@ export interface Settings {
   readonly listen: string;
   readonly apiHosts: readonly string[];
   readonly apiPort: number;
+  /** Used if this peer leads a cluster that has no network settings yet. */
+  readonly network?: Partial<NetworkConfig>;
   readonly runtime: RuntimeChoice;
   /** The Docker engine that its containers ran in last, `20.10.24`: it is waited for. Null: in none. */
   readonly engine: string | null;

@@ -3,10 +3,12 @@
 import type { AgentFactory } from './agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
-import { createServiceActor } from './service/machine.ts';
+import { createPodNetworkAgent } from './podnetwork/agent.ts';
+import { createServiceAgent } from './service/agent.ts';
 
 export const agentFactories: readonly AgentFactory[] = [
   createDnsAgent,
-  createServiceActor,
+  createPodNetworkAgent,
+  createServiceAgent,
   createReclaimer,
 ];

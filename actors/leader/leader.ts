@@ -26,6 +26,9 @@ import { jobController } from './controllers/job/controller.ts';
 import { strandedController } from './controllers/job/stranded.ts';
 import { ttlController } from './controllers/job/ttl.ts';
 import { namespaceController } from './controllers/namespace.ts';
+import { healthCheckPortsController } from './controllers/network/health-check-ports.ts';
+import { loadBalancerController } from './controllers/network/load-balancer.ts';
+import { nodeSubnetsController } from './controllers/network/node-subnets.ts';
 import { priorityClassesController } from './controllers/priority-classes.ts';
 import { quotaController } from './controllers/quota.ts';
 import { policyStatusController } from './controllers/policy-status.ts';
@@ -98,6 +101,9 @@ const definitions: readonly ControllerDefinition[] = [
   endpointSliceController,
   endpointsController,
   endpointsMirrorController,
+  nodeSubnetsController,
+  loadBalancerController,
+  healthCheckPortsController,
   disruptionController,
   evictionController,
   podCollectionController,

@@ -233,12 +233,23 @@ export interface Service extends KubeObject {
     readonly clusterIP?: string; readonly clusterIPs?: readonly string[];
     readonly selector?: Readonly<Record<string, string>>; readonly ports?: readonly ServicePort[];
     readonly sessionAffinity?: string; readonly publishNotReadyAddresses?: boolean;
-    readonly externalName?: string;
+    readonly externalName?: string; readonly externalIPs?: readonly string[];
+    readonly sessionAffinityConfig?: { readonly clientIP?: { readonly timeoutSeconds?: number } };
+    readonly internalTrafficPolicy?: string; readonly externalTrafficPolicy?: string;
+    readonly trafficDistribution?: string; readonly healthCheckNodePort?: number;
+    readonly loadBalancerIP?: string; readonly loadBalancerClass?: string;
+    readonly loadBalancerSourceRanges?: readonly string[];
   };
-  readonly status?: { readonly loadBalancer?: unknown };
+  readonly status?: {
+    readonly loadBalancer?: {
+      readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string; readonly ipMode?: string }[];
+    };
+    readonly conditions?: readonly Condition[];
+  };
 }
 
 export interface Endpoint {
+  readonly zone?: string;
   readonly hostname?: string;
   readonly addresses: readonly string[];
   readonly conditions?: { readonly ready?: boolean; readonly serving?: boolean;

@@ -2,6 +2,7 @@
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
 import type { DnsEvent, DnsPort } from './dns.ts';
+import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
@@ -15,6 +16,7 @@ export interface HostContract<Port, Event> {
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
+  readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;

@@ -1,5 +1,7 @@
 // The port for connections to Services.
 
+import type { Subnet } from '../objects/ipv4.ts';
+
 /** Carries connections to Services to their endpoints on this machine. `apply` replaces the whole table. */
 export interface TrafficPort { apply(routes: readonly Route[]): void }
 
@@ -13,5 +15,25 @@ export interface Route {
   /** 0: none. */
   readonly nodePort: number;
   /** Sorted; empty: connections are refused. */
-  readonly backends: readonly { readonly ip: string; readonly port: number }[];
+  readonly backends: readonly Backend[];
+  /** Set if a traffic policy is Local: which traffic goes only to this node's backends, and is dropped without any. */
+  readonly local?: { readonly internal: boolean; readonly external: boolean; readonly backends: readonly Backend[] };
+  /** Load balancer addresses and external IPs, served on `port`. */
+  readonly externalAddresses?: readonly ExternalAddress[];
+  /** A client keeps its backend until it has opened no connection for this long. */
+  readonly affinitySeconds?: number;
+  readonly healthCheck?: { readonly port: number; readonly localEndpoints: number };
+}
+
+export interface Backend {
+  readonly ip: string;
+  readonly port: number;
+  /** The node that it runs on, if its endpoint names one. */
+  readonly node?: string;
+}
+
+export interface ExternalAddress {
+  readonly ip: string;
+  /** The clients that may connect. Null for all. */
+  readonly sourceRanges: readonly Subnet[] | null;
 }

@@ -4,6 +4,7 @@
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
 // a kubelet nor a routing table need look at.
 
+import { networkPolicies } from '../objects/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
 import { tokenKeysResource } from '../objects/service-account.ts';
 import { storage } from '../objects/storage.ts';
@@ -25,6 +26,8 @@ export interface Concerns {
   readonly volumes?: readonly string[];
   /** Whether the keys that sign tokens changed. */
   readonly tokenKeys?: boolean;
+  /** A NetworkPolicy changed, or a namespace that one may select. */
+  readonly networkPolicies?: boolean;
 }
 
 export const nobody: Concerns = {
@@ -34,6 +37,7 @@ export const nobody: Concerns = {
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
+  networkPolicies, resources.namespaces,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {
@@ -42,6 +46,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
   const references = new Set<string>(), services = new Set<ObjectKey>();
   const volumes: string[] = [];
   let tokenKeys = false;
+  let policies = false;
   for (const change of changes) {
     const { resource, namespace, name } = splitKey(change.key);
     switch (resource) {
@@ -57,6 +62,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       case tokenKeysResource: tokenKeys = true; break;
       case resources.serviceAccounts: case storage.claims:
       case resources.configMaps: case resources.secrets: references.add(namespace); break;
+      case networkPolicies: case resources.namespaces: policies = true; break;
       case resources.services: services.add(change.key); break;
       case resources.endpointSlices:
         for (const slice of [change.object, change.previous]) {
@@ -67,7 +73,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       default:
     }
   }
-  return { pods, nodes, references, services, volumes, tokenKeys };
+  return { pods, nodes, references, services, volumes, tokenKeys, networkPolicies: policies };
 }
 
 /** One that was deleted and made again within a snapshot may have been on another. */

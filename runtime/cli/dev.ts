@@ -15,7 +15,8 @@ import pc from 'picocolors';
 import { adminCertificate, readAuthority } from '../authority.ts';
 import { writeKubeconfig } from '../http/kubeconfig.ts';
 import { nodeFlags } from '../node-flags.ts';
-import { probeDocker } from '../ports/docker.ts';
+import { probeDocker, probeReach } from '../ports/docker.ts';
+import { relayNotice } from '../ports/traffic.ts';
 import { readSettings, writeSettings } from '../settings.ts';
 import type { RuntimeChoice, Settings } from '../settings.ts';
 import type { PeerStatus } from '../../actors/replication/status.ts';
@@ -30,7 +31,7 @@ import { hello } from './hello.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
 import { runningPeer } from './pid.ts';
-import { removePods, removeTableOf } from './remove-pods.ts';
+import { releaseTrafficOf, removePods } from './remove-pods.ts';
 import { makeToken } from './token.ts';
 
 export interface DevFlags {
@@ -132,6 +133,8 @@ async function run(session: Session): Promise<void> {
   await writeContexts(session);
   await nodesReady(session, door.client);
   progress.done(`${peers} peer${peers === 1 ? '' : 's'} running`);
+  const notice = relayNotice(runtime === 'docker' ? await probeReach() : null);
+  if (notice !== null) progress.note(notice);
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);
   printNext(session);
 }
@@ -248,7 +251,7 @@ function launch(session: Session, n: number): Promise<void> {
       if (children.get(name) === child) children.delete(name);
       // On a machine of its own the table of a killed peer waits for its return; here it would stand before
       // those of the others, with backends that are no more.
-      if (!session.stopping) void removeTableOf(home);
+      if (!session.stopping) void releaseTrafficOf(home);
       fail(new Error(`${name} ended (${signal ?? `exit ${code}`}) before it served its API; it said:\n${
         output}`));
     });

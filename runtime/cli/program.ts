@@ -12,6 +12,7 @@ import {
 import type { DevFlags } from './dev.ts';
 import { leave } from './leave.ts';
 import { recover } from './recover.ts';
+import { addNetworkFlags } from './network-flags.ts';
 import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
@@ -35,7 +36,7 @@ function oneLine(text: string): string {
 
 /** Flags of a peer, for `start` and `join`. Without one, what the directory keeps holds, else the default. */
 function peerFlags(command: Command): Command {
-  return command
+  const common = command
     .option('--dir <dir>', 'where the peer lives', defaultDir())
     .option('--name <name>', 'the node\'s name (default: this machine\'s)')
     .option('--node-ip <ip>', 'the address that others know this node by (default: its first)', nodeAddress)
@@ -55,6 +56,7 @@ function peerFlags(command: Command): Command {
     .option('--audit-log-maxsize <MB>', 'how large the file gets before the next is begun (default: 100)',
       number)
     .option('--audit-log-maxbackup <n>', 'how many such files are kept (default: all)', number);
+  return addNetworkFlags(common);
 }
 
 /** Where to find a running peer. */

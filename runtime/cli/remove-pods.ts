@@ -6,7 +6,8 @@ import { readSettings } from '../settings.ts';
 import type { ContainersEvent, RuntimeCall } from '../../cluster/ports.ts';
 import { openContainers } from '../ports/containers.ts';
 import { createNetworkIdentity } from '../ports/libp2p.ts';
-import { removeTable } from '../ports/nftables.ts';
+import { removeTable, tableName } from '../ports/nftables.ts';
+import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
 
 export async function removePods(dir: string, log: (line: string) => void): Promise<void> {
   const settings = readSettings(dir);
@@ -41,4 +42,9 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
 /** The routes of a peer that is down. */
 export async function removeTableOf(dir: string): Promise<void> {
   if (existsSync(join(dir, 'identity.key'))) await removeTable(await createNetworkIdentity(dir));
+}
+
+/** Leaves the host's connections to Services to the peers that still run. */
+export async function releaseTrafficOf(dir: string): Promise<void> {
+  if (existsSync(join(dir, 'identity.key'))) await releaseHostTraffic(tableName(await createNetworkIdentity(dir)));
 }

@@ -14,10 +14,12 @@ import { WrongCall } from './arguments.ts';
 import { emptied } from './emptied.ts';
 import { isOwnAddress, mustBeFree } from './free-port.ts';
 import { policySetting } from '../scheduling-policy.ts';
+import { networkSettings } from './network-flags.ts';
+import type { NetworkFlags } from './network-flags.ts';
 import { runningPeer } from './pid.ts';
 import { removePods } from './remove-pods.ts';
 
-export interface StartFlags {
+export interface StartFlags extends NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -64,6 +66,7 @@ function merged(flags: StartFlags, through: Settings['join']): Settings {
     memoryBytes: flags.memory ?? known.memoryBytes,
     runtime: flags.runtime ?? known.runtime,
     engine: known.engine,
+    network: networkSettings(flags, known, through !== null),
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
     join: through ?? known.join,
     membership: known.membership,

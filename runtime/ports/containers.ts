@@ -5,6 +5,7 @@ import type { RuntimeChoice } from '../settings.ts';
 import { createDockerRuntime, probeDocker } from './docker.ts';
 import { builtinImages } from './image/archive.ts';
 import { createProcessRuntime } from './process.ts';
+import type { Traffic } from './traffic.ts';
 import { installTiny } from './image/install.ts';
 
 export interface ContainersOptions {
@@ -16,6 +17,7 @@ export interface ContainersOptions {
   /** Whose containers: the PeerId. */
   readonly owner: string;
   readonly hostIP: string;
+  readonly podNetwork?: Pick<Traffic, 'openBridge' | 'reachesPods'>;
   readonly deliver: (event: ContainersEvent) => void;
   readonly log: (line: string) => void;
 }
@@ -40,7 +42,8 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
     log(found !== null ? `containers run in Docker ${engine}`
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
         + 'it does (--runtime process does without)');
-    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver });
+    const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
+    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
     return Object.assign(runtime, { version: `docker://${engine}`, engine });
   }
   if (choice === 'docker') {

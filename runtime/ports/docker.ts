@@ -21,9 +21,12 @@ import type { DockerLog } from './docker/logs.ts';
 import { ConfigProblem, confinement } from './docker/confinement.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
-import { startSandbox } from './docker/sandbox.ts';
+import { inspectReach } from './docker/reach.ts';
+import type { EngineReach } from './docker/reach.ts';
+import { observeSandbox, startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
+import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -34,6 +37,10 @@ export interface DockerOptions {
   readonly hostIP: string;
   /** Where the containers' termination messages are kept. */
   readonly dir: string;
+  /** Without a pod network, sandboxes go on Docker's default bridge. */
+  readonly network?: SandboxNetwork | null;
+  /** False if this process can't connect to pod addresses, as with Docker Desktop. */
+  readonly reachesPods?: boolean;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -53,14 +60,19 @@ export async function probeDocker(
   }
 }
 
+/** Null where no engine answers. */
+export function probeReach(socketPath?: string): Promise<EngineReach | null> {
+  return inspectReach(engine(socketPath));
+}
+
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = engine(options.socketPath), messages = openMessages(docker, options.dir);
-  const { owner, hostIP } = options, machine: Machine = { docker, owner, hostIP, messages };
+  const { owner, hostIP, network = null } = options, machine: Machine = { docker, owner, hostIP, messages, network };
   const logs = new Map<string, DockerLog>();
   const watch = watchEngine(machine, options.deliver);
   let closed = false;
   const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
-  const flows = createDockerFlows(docker, deliver);
+  const flows = createDockerFlows(docker, deliver, options.reachesPods);
   const carry = (op: string, call: RuntimeCall): void => {
     perform(machine, call).then(
       (done) => deliver({ type: 'runtime-done', op, ...done }),
@@ -107,6 +119,7 @@ interface Machine {
   readonly owner: string;
   readonly hostIP: string;
   readonly messages: Messages;
+  readonly network: SandboxNetwork | null;
 }
 
 async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
@@ -258,7 +271,8 @@ async function removeSandbox(machine: Machine, id: string): Promise<Done> {
   return remove(machine, id);
 }
 
-async function list({ docker, owner, hostIP, messages }: Machine): Promise<Done> {
+async function list(machine: Machine): Promise<Done> {
+  const { docker, owner, messages } = machine;
   const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
   const sandboxes = [], containers = [];
   for (const { Id: id } of found) {
@@ -267,7 +281,7 @@ async function list({ docker, owner, hostIP, messages }: Machine): Promise<Done>
       throw error;
     });
     if (info === null) continue;
-    if (info.Config.Labels[label.kind] === 'sandbox') sandboxes.push(sandboxFact(info, hostIP));
+    if (info.Config.Labels[label.kind] === 'sandbox') sandboxes.push(await observeSandbox(machine, info));
     else containers.push(await messages.factOf(info));
   }
   return { value: '', list: { sandboxes, containers } };

@@ -17,6 +17,8 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
 import { routesOf } from './routes.ts';
+import { trackViewpoint } from './viewpoint.ts';
+import type { ViewpointTracker } from './viewpoint.ts';
 
 export interface ServiceActor {
   /** Changes were applied. */
@@ -35,8 +37,10 @@ interface ServiceActorContext {
   all: boolean;
 }
 
-export function createServiceActor(services: PeerServices): ServiceActor {
-  const actor = startRoot(routesMachine(createTable(services)), {
+export function createServiceActor(
+  services: PeerServices, viewpoint: ViewpointTracker = trackViewpoint(services),
+): ServiceActor {
+  const actor = startRoot(routesMachine(createTable(services, viewpoint)), {
     id: 'service-routes',
     clock: services.clock,
   });
@@ -87,17 +91,17 @@ interface Table {
   redraw(keys: readonly string[] | null): void;
 }
 
-function createTable(services: PeerServices): Table {
+function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table {
   let byService = new Map<string, readonly Route[]>();
   let shown: readonly Route[] | null = null;
   return {
     redraw(keys) {
-      const state = services.state();
+      const state = services.state(), from = viewpoint.current();
       if (keys === null) byService = new Map();
       const looked =
         keys ?? list<Service>(state, resources.services).map((one) => keyOf(resources.services, one));
       for (const key of looked) {
-        const routes = routesOf(state, key as ObjectKey);
+        const routes = routesOf(state, key as ObjectKey, from);
         if (routes.length === 0) byService.delete(key);
         else byService.set(key, routes);
       }

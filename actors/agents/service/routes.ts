@@ -4,71 +4,95 @@
 // What always holds: routes are sorted by name, their backends by address and port, so that equal states give
 // equal routes. Where no endpoint is ready, those that still serve while they end get the connections.
 
-import { keyOf, resources, serviceNameLabel } from '../../../cluster/objects/objects.ts';
-import type { Endpoint, EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
+import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import type { Route } from '../../../cluster/ports.ts';
+import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { get, list } from '../../../cluster/state/query.ts';
+import { slicesOfService } from '../../../cluster/state/service-slices.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { candidatesOf, choose } from './backends.ts';
+import type { Candidate, Preference } from './backends.ts';
+import type { Viewpoint } from './viewpoint.ts';
 
-export function routesFor(state: State): readonly Route[] {
+const noNode: Viewpoint = { node: '', zone: undefined, down: new Map() };
+
+export function routesFor(state: State, from: Viewpoint = noNode): readonly Route[] {
   return list<Service>(state, resources.services).flatMap((service) =>
-    routesOf(state, keyOf(resources.services, service)),
+    routesOf(state, keyOf(resources.services, service), from),
   );
 }
 
 /** What was made last of each: machines of one process, as in a simulation, come to the same. */
 const made = new WeakMap<Service, Made>();
-interface Made { readonly of: readonly EndpointSlice[]; readonly routes: readonly Route[] }
+interface Made {
+  readonly of: readonly EndpointSlice[];
+  /** For each port of the Service. */
+  readonly candidates: readonly (readonly Candidate[])[];
+  /** The routes of any node that reaches all others, unless the Service prefers nearby endpoints. */
+  shared?: readonly Route[];
+}
 
 /** The routes of one Service, in the order of its ports; none where it is gone or is but a name. */
-export function routesOf(state: State, key: ObjectKey): readonly Route[] {
+export function routesOf(state: State, key: ObjectKey, from: Viewpoint = noNode): readonly Route[] {
   const service = get<Service>(state, key);
   if (service === null || service.spec.type === 'ExternalName') return [];
-  const { name, namespace = '' } = service.metadata;
-  const slices = list<EndpointSlice>(state, resources.endpointSlices, namespace).filter(
-    ({ metadata, addressType }) => metadata.labels?.[serviceNameLabel] === name && addressType === 'IPv4',
-  );
-  const known = made.get(service);
-  if (known?.of.length === slices.length && known.of.every((slice, at) => slice === slices[at])) {
-    return known.routes;
+  const { ports = [], internalTrafficPolicy, externalTrafficPolicy, trafficDistribution } = service.spec;
+  const slices = slicesOfService(state, service);
+  let known = made.get(service);
+  if (known?.of.length !== slices.length || known.of.some((slice, at) => slice !== slices[at])) {
+    known = { of: slices, candidates: ports.map((port) => candidatesOf(port, slices)) };
+    made.set(service, known);
   }
-  const { clusterIP = '', ports = [] } = service.spec;
-  const routes = ports.map((port): Route => ({
-    name: `${namespace}/${name}:${portLabel(port)}`, protocol: port.protocol ?? 'TCP',
-    clusterIP: clusterIP === 'None' ? '' : clusterIP, port: port.port, nodePort: port.nodePort ?? 0,
-    backends: backendsOf(port, slices),
-  }));
-  made.set(service, { of: slices, routes });
-  return routes;
+  const { candidates } = known;
+  const build = (): readonly Route[] => ports.map((port, at) => routeOf(service, port, candidates[at] ?? [], from));
+  const dependsOnNode = from.down.size > 0 || trafficDistribution !== undefined
+    || internalTrafficPolicy === 'Local' || externalTrafficPolicy === 'Local';
+  return dependsOnNode ? build() : known.shared ??= build();
 }
 
 const portLabel = ({ name = '', port }: ServicePort): string => (name === '' ? String(port) : name);
 
-interface Backend { readonly ip: string; readonly port: number }
+const isReady: Preference = ({ ready }) => ready;
 
-function backendsOf(port: ServicePort, slices: readonly EndpointSlice[]): readonly Backend[] {
-  const ready = pick(port, slices, ({ conditions }) => conditions?.ready !== false);
-  if (ready.length > 0) return ready;
-  return pick(
-    port,
-    slices,
-    ({ conditions }) => conditions?.serving !== false && conditions?.terminating === true,
-  );
+function routeOf(service: Service, port: ServicePort, candidates: readonly Candidate[], from: Viewpoint): Route {
+  const { metadata: { name, namespace = '' }, spec } = service;
+  const { clusterIP = '', healthCheckNodePort = 0 } = spec;
+  const own = candidates.filter(({ backend }) => backend.node === from.node);
+  const internal = spec.internalTrafficPolicy === 'Local', external = spec.externalTrafficPolicy === 'Local';
+  const addresses = externalAddresses(service);
+  const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
+  return {
+    name: `${namespace}/${name}:${portLabel(port)}`, protocol: port.protocol ?? 'TCP',
+    clusterIP: clusterIP === 'None' ? '' : clusterIP, port: port.port, nodePort: port.nodePort ?? 0,
+    backends: choose(candidates, preferences(service, from)),
+    ...internal || external ? { local: { internal, external, backends: choose(own, [isReady]) } } : {},
+    ...addresses.length > 0 ? { externalAddresses: addresses } : {},
+    ...affinitySeconds === undefined ? {} : { affinitySeconds },
+    ...healthCheckNodePort > 0
+      ? { healthCheck: { port: healthCheckNodePort, localEndpoints: own.filter(isReady).length } } : {},
+  };
 }
 
-function pick(
-  port: ServicePort, slices: readonly EndpointSlice[], wanted: (endpoint: Endpoint) => boolean,
-): readonly Backend[] {
-  const found = new Map<string, Backend>();
-  for (const { endpoints, ports = [] } of slices) {
-    const target = ports.find(({ name = '', protocol = 'TCP' }) =>
-      name === (port.name ?? '') && protocol === (port.protocol ?? 'TCP'))?.port;
-    if (target === undefined) continue;
-    for (const endpoint of endpoints) {
-      if (!wanted(endpoint)) continue;
-      for (const ip of endpoint.addresses) found.set(`${ip}:${target}`, { ip, port: target });
-    }
-  }
-  return [...found.values()].sort((a, b) => (a.ip === b.ip ? a.port - b.port : a.ip < b.ip ? -1 : 1));
+function preferences({ spec }: Service, from: Viewpoint): readonly Preference[] {
+  const status = ({ backend }: Candidate): string => from.down.get(backend.node ?? backend.ip) ?? 'alive';
+  const all: Preference[] = [(candidate) => status(candidate) !== 'dead', isReady];
+  // Avoiding a suspected node halves the outage. It costs nothing if the suspicion is wrong, except with sessions.
+  if (spec.sessionAffinity !== 'ClientIP') all.push((candidate) => status(candidate) === 'alive');
+  if (spec.trafficDistribution === 'PreferSameNode') all.push(({ backend }) => backend.node === from.node);
+  if (spec.trafficDistribution !== undefined && from.zone !== undefined) all.push(({ zone }) => zone === from.zone);
+  return all;
+}
+
+function externalAddresses({ metadata, spec, status }: Service): readonly ExternalAddress[] {
+  const annotated = metadata.annotations?.['service.beta.kubernetes.io/load-balancer-source-ranges']?.trim();
+  const fallback = annotated ? annotated.split(',') : [];
+  const ranges = spec.loadBalancerSourceRanges?.length ? spec.loadBalancerSourceRanges : fallback;
+  const sourceRanges = ranges.length === 0 ? null : ranges.flatMap((range) => parseSubnet(range.trim()) ?? []);
+  const ingress = spec.type === 'LoadBalancer' ? status?.loadBalancer?.ingress ?? [] : [];
+  return [
+    ...ingress.filter(({ ipMode }) => ipMode !== 'Proxy').map(({ ip = '' }) => ({ ip, sourceRanges })),
+    ...(spec.externalIPs ?? []).map((ip) => ({ ip, sourceRanges: null })),
+  ].filter(({ ip }) => isIpv4(ip));
 }

@@ -8,6 +8,7 @@ import { ageColumn, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy } from './kind.ts';
 import { labelKeyErrors, labelValueErrors } from './names.ts';
 import { canonicalList } from './podspec.ts';
+import { validatePodCidrs } from './pod-addresses.ts';
 import { taintEffects } from './podvalidate.ts';
 import {
   duplicate, forbidden, invalid, invalidEach, nonNegativeMessage, oneOf, required, sameJson, sortedEntries,
@@ -85,6 +86,7 @@ function validate(object: KubeObject, old: KubeObject | null): readonly StatusCa
   for (const list of ['capacity', 'allocatable'] as const) {
     validateAmounts(errors, status?.[list], `status.${list}`);
   }
+  validatePodCidrs(errors, object, old);
   if (old !== null) validateFixed(errors, object, old);
   return errors;
 }

@@ -8,6 +8,7 @@ import { validateEphemeralContainers } from './ephemeral.ts';
 import { kind, statusOf, statusStrategy, withStatus } from './kind.ts';
 import { containersReady, podState, readinessGates, restarts } from './podprint.ts';
 import { admittedPodSpec, defaultPodOnly, defaultPodSpec, qosClass } from './podspec.ts';
+import { validatePodAddresses } from './pod-addresses.ts';
 import { validatePodUpdate } from './podupdate.ts';
 import { validatePodSpec } from './podvalidate.ts';
 import { gatedStatus, isGated } from './schedulinggates.ts';
@@ -96,6 +97,7 @@ function validate(
 ): readonly StatusCause[] {
   const errors: Errors = [];
   const spec: Loose<PodSpec> = loose(object).spec ?? {};
+  if (old !== null) validatePodAddresses(errors, object, old);
   // As Kubernetes does: an update is judged by what it changes.
   if (subresource === 'ephemeralcontainers') {
     validateEphemeralContainers(errors, spec, 'spec', loose(old ?? object).spec ?? {});

@@ -6,13 +6,13 @@ import type { Resource } from '../model/resource.ts';
 import type { KubeObject, Service, ServicePort } from '../../objects/types.ts';
 import { ageColumn, formatLabels, nameColumn, orNone, text, wide } from './columns.ts';
 import { kind, statusStrategy, withStatus } from './kind.ts';
+import { isExternallyAccessible, needsHealthCheck } from './service-traffic.ts';
 import { validateService } from './servicevalidate.ts';
 import type { Loose } from './validate.ts';
 
 /** With the fields that have but one value here, and that `types.ts` therefore does not name. */
 export type ServiceSpec = NonNullable<Loose<Service>['spec']> & {
   readonly ipFamilies?: readonly string[]; readonly ipFamilyPolicy?: string;
-  readonly internalTrafficPolicy?: string; readonly externalTrafficPolicy?: string;
   readonly allocateLoadBalancerNodePorts?: boolean;
 };
 type Port = Loose<ServicePort>;
@@ -49,15 +49,18 @@ export const service: Resource = kind({
 
 function defaultSpec(spec: ServiceSpec): ServiceSpec {
   const type = spec.type || 'ClusterIP';
+  const { sessionAffinityConfig, ...rest } = spec;
+  const timeoutSeconds = sessionAffinityConfig?.clientIP?.timeoutSeconds ?? 10_800;
   const whole: ServiceSpec = {
-    ...spec, type, sessionAffinity: spec.sessionAffinity || 'None',
+    ...rest, type, sessionAffinity: spec.sessionAffinity || 'None',
+    ...(spec.sessionAffinity === 'ClientIP' ? { sessionAffinityConfig: { clientIP: { timeoutSeconds } } } : {}),
     ...(spec.ports === undefined ? {} : { ports: spec.ports.map(defaultPort) }),
   };
   if (type === 'ExternalName') return whole;
   return {
     ...whole,
     internalTrafficPolicy: spec.internalTrafficPolicy || 'Cluster',
-    ...(type === 'ClusterIP' ? {} : { externalTrafficPolicy: spec.externalTrafficPolicy || 'Cluster' }),
+    ...(isExternallyAccessible(whole) ? { externalTrafficPolicy: spec.externalTrafficPolicy || 'Cluster' } : {}),
     ...(type === 'LoadBalancer'
       ? { allocateLoadBalancerNodePorts: spec.allocateLoadBalancerNodePorts ?? true } : {}),
   };
@@ -101,22 +104,25 @@ function keepAllocated(spec: ServiceSpec, old: ServiceSpec): ServiceSpec {
     const { clusterIP: _, clusterIPs: __, ipFamilies: ___, ipFamilyPolicy: ____, ...rest } = kept;
     kept = rest;
   }
+  if (needsHealthCheck(spec) && !spec.healthCheckNodePort && old.healthCheckNodePort) {
+    kept = { ...kept, healthCheckNodePort: old.healthCheckNodePort };
+  }
   const ports = kept.ports?.map((port) => keepNodePort(port, spec, old));
   return withoutOutdated(ports === undefined ? kept : { ...kept, ports }, old);
 }
 
 /** What defaults once filled in for a type that it is no more, and nobody has changed since, goes with it. */
 function withoutOutdated(spec: ServiceSpec, old: ServiceSpec): ServiceSpec {
-  const { externalTrafficPolicy, allocateLoadBalancerNodePorts, ...rest } = spec;
-  const policyGoes = hasNodePorts(old) && !hasNodePorts(spec)
-    && externalTrafficPolicy === old.externalTrafficPolicy;
-  const flagGoes = old.type === 'LoadBalancer' && spec.type !== 'LoadBalancer'
-    && allocateLoadBalancerNodePorts === old.allocateLoadBalancerNodePorts;
-  return policyGoes || flagGoes ? {
-    ...rest,
-    ...policyGoes || externalTrafficPolicy === undefined ? {} : { externalTrafficPolicy },
-    ...flagGoes || allocateLoadBalancerNodePorts === undefined ? {} : { allocateLoadBalancerNodePorts },
-  } : spec;
+  const isBalanced = ({ type }: ServiceSpec): boolean => type === 'LoadBalancer';
+  const fields = [
+    ['externalTrafficPolicy', isExternallyAccessible], ['healthCheckNodePort', needsHealthCheck],
+    ['allocateLoadBalancerNodePorts', isBalanced], ['loadBalancerClass', isBalanced],
+  ] as const;
+  const kept = { ...spec };
+  for (const [field, applies] of fields) {
+    if (applies(old) && !applies(spec) && spec[field] === old[field]) delete kept[field];
+  }
+  return kept;
 }
 
 function keepNodePort(port: Port, spec: ServiceSpec, old: ServiceSpec): Port {

@@ -5,6 +5,7 @@ import {
   ipMessage, isIp, labelKeyErrors, nameErrors, parseIpv4, portNameErrors, portNumberErrors, validateLabels,
 } from './names.ts';
 import type { ServiceSpec } from './service.ts';
+import { isExternallyAccessible, validateTraffic } from './service-traffic.ts';
 import { refuse, refusedInServiceSpec } from './unsupported.ts';
 import {
   duplicate, forbidden, invalid, invalidEach, notSupported, oneOf, required, sameJson,
@@ -26,6 +27,7 @@ export function validateService(spec: ServiceSpec, old: ServiceSpec | null): rea
   validatePorts(errors, spec, ports);
   validateFamilies(errors, spec);
   validatePolicies(errors, spec);
+  validateTraffic(errors, spec, old);
   if (old !== null) validateAddressUpdate(errors, spec, old);
   refuse(errors, refusedInServiceSpec, spec, 'spec');
   return errors;
@@ -126,12 +128,12 @@ function validateFamilies(errors: Errors, spec: ServiceSpec): void {
 }
 
 function validatePolicies(errors: Errors, spec: ServiceSpec): void {
-  const { externalTrafficPolicy, internalTrafficPolicy, type } = spec;
+  const { externalTrafficPolicy, internalTrafficPolicy } = spec;
   const policies = ['Cluster', 'Local'];
   if (externalTrafficPolicy) {
     const path = 'spec.externalTrafficPolicy';
     oneOf(errors, path, externalTrafficPolicy, policies);
-    if (type === 'ClusterIP' || type === 'ExternalName') {
+    if (!isExternallyAccessible(spec)) {
       const wrong = 'may only be set for externally-accessible services';
       invalid(errors, path, externalTrafficPolicy, wrong);
     }

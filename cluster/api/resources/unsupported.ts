@@ -58,17 +58,7 @@ export const refusedInPodSpec: readonly Refused[] = [
 
 export const refusedInServiceSpec: readonly Refused[] = [
   no('allocateLoadBalancerNodePorts', true),
-  no('externalIPs'),
-  only('externalTrafficPolicy', 'Local'),
-  no('healthCheckNodePort'),
-  only('internalTrafficPolicy', 'Local'),
-  no('loadBalancerClass'),
-  no('loadBalancerIP'),
-  no('loadBalancerSourceRanges'),
   only('ports[].protocol', 'SCTP'),
-  only('sessionAffinity', 'ClientIP'),
-  no('sessionAffinityConfig'),
-  no('trafficDistribution'),
 ];
 
 export const refusedInServiceAccount: readonly Refused[] = [
@@ -83,7 +73,7 @@ export const refusedInLeaseSpec: readonly Refused[] = [
 /** Kinds that are stored and served, and on which nothing acts yet: whoever makes one is told. */
 const idle: ReadonlySet<string> = new Set([
   '/ReplicationController',
-  'autoscaling/HorizontalPodAutoscaler', 'networking.k8s.io/NetworkPolicy',
+  'autoscaling/HorizontalPodAutoscaler',
   'resource.k8s.io/ResourceClaim',
 ]);
 

@@ -14,6 +14,7 @@ export const label = {
   container: 'dev.shoal.container',
   attempt: 'dev.shoal.attempt',
   sandbox: 'dev.shoal.sandbox',
+  podIP: 'dev.shoal.pod.ip',
   image: 'dev.shoal.image',
   messageFromLog: 'dev.shoal.message-from-log',
 } as const;
@@ -39,7 +40,7 @@ export function sandboxFact(info: Dockerode.ContainerInspectInfo, hostIP: string
   const labels = info.Config.Labels;
   return {
     id: info.Id, pod: podOf(labels), attempt: Number(labels[label.attempt] ?? 0),
-    ip: info.HostConfig.NetworkMode === 'host' ? hostIP : firstAddress(info),
+    ip: info.HostConfig.NetworkMode === 'host' ? hostIP : addressOf(info),
     running: info.State.Running, createdAtMs: time(info.Created),
   };
 }
@@ -65,7 +66,9 @@ export function lifeOf({ State: state }: Dockerode.ContainerInspectInfo): Contai
   return time(state.StartedAt) > 0 || state.ExitCode !== 0 ? 'exited' : 'created';
 }
 
-function firstAddress(info: Dockerode.ContainerInspectInfo): string {
+function addressOf(info: Dockerode.ContainerInspectInfo): string {
+  const assigned = info.Config.Labels[label.podIP];
+  if (assigned !== undefined) return info.State.Running ? assigned : '';
   const networks = Object.values(info.NetworkSettings.Networks ?? {});
   return networks.map((network) => network.IPAddress).find((ip) => ip !== '') ?? '';
 }

@@ -13,7 +13,7 @@ import { failedFlow } from '../../../cluster/flow.ts';
 import type { FlowEnd, FlowInput, FlowTarget } from '../../../cluster/flow.ts';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
 import { unreachable } from '../../../cluster/assert.ts';
-import { connectionFlow, isRefused, reach } from '../flows/dial.ts';
+import { connectionFlow, reach } from '../flows/dial.ts';
 import type { OpenFlow } from '../flows/dial.ts';
 import { createGuard } from '../flows/guard.ts';
 import type { Guard } from '../flows/guard.ts';
@@ -38,6 +38,7 @@ interface Opening {
   readonly flow: string;
   readonly deliver: (event: ContainersEvent) => void;
   readonly guard: Guard;
+  readonly reachesPods: boolean;
   /** Its client gave it up meanwhile. */
   closed: boolean;
   granted: number;
@@ -47,7 +48,7 @@ interface Opening {
 }
 
 export function createDockerFlows(
-  docker: Dockerode, deliver: (event: ContainersEvent) => void,
+  docker: Dockerode, deliver: (event: ContainersEvent) => void, reachesPods = true,
 ): DockerFlows {
   const flows = new Map<string, Opening>(), guard = createGuard();
 
@@ -61,7 +62,7 @@ export function createDockerFlows(
 
   function open(flow: string, target: FlowTarget, credit: number): void {
     const opening: Opening = {
-      flow, deliver, guard, closed: false, granted: credit, inputs: [], opened: null,
+      flow, deliver, guard, reachesPods, closed: false, granted: credit, inputs: [], opened: null,
       over: () => { flows.delete(flow); },
     };
     flows.set(flow, opening);
@@ -255,15 +256,17 @@ async function attach(docker: Dockerode, opening: Opening, target: AttachTarget)
 async function dial(docker: Dockerode, opening: Opening, sandbox: string, port: number): Promise<OpenFlow> {
   const info = await docker.getContainer(sandbox).inspect(), shared = info.HostConfig.NetworkMode === 'host';
   const { ip: host } = sandboxFact(info, '127.0.0.1');
-  try {
-    const { flow, deliver, over } = opening, socket = await reach(host, port);
-    return connectionFlow(flow, socket, opening.granted, deliver, over);
-  } catch (error) {
-    if (shared || !isRefused(error)) throw error;
+  if (opening.reachesPods) {
+    try {
+      const { flow, deliver, over } = opening, socket = await reach(host, port);
+      return connectionFlow(flow, socket, opening.granted, deliver, over);
+    } catch (error) {
+      if (shared) throw error;
+    }
   }
   const relay: ExecTarget = {
-    kind: 'exec', container: sandbox, command: ['/tiny', 'dial', String(port)], stdin: true, stdout: true,
-    stderr: true, tty: false,
+    kind: 'exec', container: sandbox, command: ['/tiny', 'dial', String(port), host, '127.0.0.1'],
+    stdin: true, stdout: true, stderr: true, tty: false,
   };
   return execute(docker, relayed(opening, host, port), relay);
 }

@@ -4,27 +4,24 @@
 // harm; after a break in the stream `runtime-health up` tells the owner to list again; reconnecting backs off
 // to 5 s.
 
-import type Dockerode from 'dockerode';
 import type { Readable } from 'node:stream';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
-import { label, messageOf, sandboxFact, statusOf } from './facts.ts';
+import { label, messageOf, statusOf } from './facts.ts';
 import type { FactOf } from './messages.ts';
+import { observeSandbox } from './sandbox.ts';
+import type { SandboxHost } from './sandbox.ts';
 
 const actions = ['start', 'die', 'oom', 'destroy', 'stop', 'pause', 'unpause'];
 const reconnectMsMin = 200, reconnectMsMax = 5_000;
 
 export interface EngineWatch { close(): Promise<void> }
 
-export interface Watched {
-  readonly docker: Dockerode;
-  readonly owner: string;
-  readonly hostIP: string;
+export interface Watched extends SandboxHost {
   readonly messages: { readonly factOf: FactOf };
 }
 
-export function watchEngine(
-  { docker, owner, hostIP, messages }: Watched, deliver: (event: ContainersEvent) => void,
-): EngineWatch {
+export function watchEngine(watched: Watched, deliver: (event: ContainersEvent) => void): EngineWatch {
+  const { docker, owner, messages } = watched;
   let closed = false, up: boolean | null = null, waitMs = reconnectMsMin;
   let stream: Readable | null = null, timer: NodeJS.Timeout | null = null;
 
@@ -79,7 +76,7 @@ export function watchEngine(
 
   async function look(id: string, sandbox: boolean): Promise<ContainersEvent> {
     const info = await docker.getContainer(id).inspect();
-    if (sandbox) return { type: 'sandbox-changed', sandbox: sandboxFact(info, hostIP) };
+    if (sandbox) return { type: 'sandbox-changed', sandbox: await observeSandbox(watched, info) };
     return { type: 'container-changed', container: await messages.factOf(info) };
   }
 

@@ -18,11 +18,11 @@ export interface OpenFlow {
 }
 
 /** Resolves once connected. */
-export function reach(host: string, port: number): Promise<Socket> {
+export function reach(host: string, port: number, timeoutMs: number = limits.flowDialMs): Promise<Socket> {
   return new Promise((done, fail) => {
     const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
     const timer = setTimeout(() => socket.destroy(new Error(`connect ${host}:${port}: timed out`)),
-      limits.flowDialMs);
+      timeoutMs);
     socket.once('connect', () => {
       clearTimeout(timer);
       socket.off('error', fail);

@@ -3,7 +3,7 @@
 //
 //     tiny pause                 holds a pod's namespaces: sleeps until SIGTERM or SIGINT
 //     tiny hello [PORT]          answers every HTTP request with one line that names the pod (default 8080)
-//     tiny dial PORT             carries its input to that port of 127.0.0.1, and what is answered to its output
+//     tiny dial PORT [IP...]     connects its input and output to the first IP that accepts (default 127.0.0.1)
 //
 // `hello` listens on $POD_IP if that is set, else on every address; its name is $HOSTNAME, else the kernel's.
 // It exits 0 on SIGTERM, 1 with a message when it can't listen, 2 when it is called wrongly.
@@ -170,14 +170,21 @@ static int carry(int from, int to) {
   }
 }
 
+// Returns a connected socket, or -1.
+static int reach(const char *ip, unsigned p) {
+  struct { unsigned short family, port; unsigned address; char zero[8]; } to =
+    { 2, (unsigned short)(p >> 8 | p << 8), address(ip), { 0 } };
+  int s = call(SOCKET, 2, 1, 0, 0, 0);
+  return s < 0 || call(CONNECT, s, (sword)&to, sizeof to, 0, 0) < 0 ? -1 : s;
+}
+
 // A child carries what is answered; when it has, or nobody takes it, its end ends its parent (SIGCHLD).
-static int dial(const char *port) {
+static int dial(const char *port, char **ips) {
   unsigned p = number(port);
   if (!p) { say(2, "dial: not a port: "); say(2, port); say(2, "\n"); return 2; }
-  struct { unsigned short family, port; unsigned address; char zero[8]; } to =
-    { 2, (unsigned short)(p >> 8 | p << 8), address("127.0.0.1"), { 0 } };
-  int s = call(SOCKET, 2, 1, 0, 0, 0);
-  if (s < 0 || call(CONNECT, s, (sword)&to, sizeof to, 0, 0) < 0) {
+  int s = *ips ? -1 : reach("127.0.0.1", p);
+  while (s < 0 && *ips) s = reach(*ips++, p);
+  if (s < 0) {
     say(2, "dial: connection refused\n");
     return 1;
   }
@@ -202,7 +209,7 @@ __attribute__((used)) void start(word *stack) {
   on(2);
   if (count > 1 && same(arguments[1], "pause")) for (;;) call(PAUSE, 0, 0, 0, 0, 0);
   else if (count > 1 && same(arguments[1], "hello")) code = hello(count > 2 ? arguments[2] : "8080", env);
-  else if (count > 2 && same(arguments[1], "dial")) code = dial(arguments[2]);
-  else say(2, "usage: tiny pause | hello [PORT] | dial PORT\n");
+  else if (count > 2 && same(arguments[1], "dial")) code = dial(arguments[2], arguments + 3);
+  else say(2, "usage: tiny pause | hello [PORT] | dial PORT [IP...]\n");
   for (;;) call(EXIT_GROUP, code, 0, 0, 0, 0);
 }

@@ -7,19 +7,31 @@
 
 import { createSocket } from 'node:dgram';
 import type { RemoteInfo, Socket as DatagramSocket } from 'node:dgram';
-import { connect, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import type { Route } from '../../../cluster/ports.ts';
+import type { Duplex } from 'node:stream';
+import type { Backend } from '../../../cluster/ports/traffic.ts';
+import { reach } from '../flows/dial.ts';
+import { createBalancer } from './balancer.ts';
+import type { BalancedRoute, Balancer } from './balancer.ts';
 
-export interface ProxyOptions { readonly hostIP: string; readonly log: (line: string) => void }
+export interface ProxyOptions {
+  readonly hostIP: string;
+  readonly log: (line: string) => void;
+  /** Connects to a backend whose address is not routable from here. TCP only. */
+  readonly dial?: (backend: Backend) => Promise<Duplex>;
+}
 
-export interface Proxy { apply(routes: readonly Route[]): void; close(): Promise<void> }
+export interface ProxyRoute extends BalancedRoute {
+  /** Where to listen, if not on `hostIP`. */
+  readonly address?: string;
+}
 
-type Backend = Route['backends'][number];
+export interface Proxy { apply(routes: readonly ProxyRoute[]): void; close(): Promise<void> }
 
 interface Listener {
-  backends: readonly Backend[];
-  next: number;
+  route: ProxyRoute;
+  readonly pick: Balancer;
   /** Its backends are others now. */
   changed?(): void;
   close(): void;
@@ -37,7 +49,8 @@ export function createProxy(options: ProxyOptions): Proxy {
   const listeners = new Map<string, Listener>();
   return {
     apply(routes) {
-      const wanted = new Map(routes.map((route) => [`${route.protocol}/${route.nodePort}`, route]));
+      const wanted = new Map(routes.map((route) =>
+        [`${route.protocol}/${route.address ?? options.hostIP}:${route.nodePort}`, route]));
       for (const [name, listener] of listeners) {
         if (wanted.has(name)) continue;
         listener.close();
@@ -46,10 +59,12 @@ export function createProxy(options: ProxyOptions): Proxy {
       for (const [name, route] of wanted) {
         const known = listeners.get(name);
         if (known !== undefined) {
-          known.backends = route.backends;
+          known.route = route;
           known.changed?.();
-        } else listeners.set(name, route.protocol === 'TCP'
-          ? listenTcp(options, route) : listenUdp(options, route));
+        } else if (route.protocol === 'TCP' || options.dial === undefined) {
+          const listen = route.protocol === 'TCP' ? listenTcp : listenUdp;
+          listeners.set(name, listen({ ...options, hostIP: route.address ?? options.hostIP }, route));
+        }
       }
     },
     close() {
@@ -60,18 +75,11 @@ export function createProxy(options: ProxyOptions): Proxy {
   };
 }
 
-/** The next backend in turn; null where there is none. */
-function pick(listener: Listener): Backend | null {
-  if (listener.backends.length === 0) return null;
-  listener.next = (listener.next + 1) % listener.backends.length;
-  return listener.backends[listener.next] ?? null;
-}
-
-function listenTcp(options: ProxyOptions, route: Route): Listener {
+function listenTcp(options: ProxyOptions, route: ProxyRoute): Listener {
   const sockets = new Set<Socket>();
   let server: Server | null = null, closed = false, timer: NodeJS.Timeout | null = null, told = false;
   const listener: Listener = {
-    backends: route.backends, next: -1,
+    route, pick: createBalancer(),
     close() {
       closed = true;
       if (timer !== null) clearTimeout(timer);
@@ -84,7 +92,7 @@ function listenTcp(options: ProxyOptions, route: Route): Listener {
       sockets.add(client);
       client.on('close', () => sockets.delete(client));
       client.on('error', () => client.destroy());
-      carry(listener, client, listener.backends.length);
+      void carry(options, listener, client);
     });
     server.on('error', (error) => {
       if (!told) options.log(`node port ${route.nodePort} of ${route.name} on ${options.hostIP}: ${
@@ -100,31 +108,32 @@ function listenTcp(options: ProxyOptions, route: Route): Listener {
 }
 
 /** Connects to a backend; one that does not answer is passed over, each at most once. */
-function carry(listener: Listener, client: Socket, left: number): void {
-  const backend = left > 0 ? pick(listener) : null;
-  if (backend === null) return void client.resetAndDestroy();
-  const upstream = connect({ host: backend.ip, port: backend.port, allowHalfOpen: true });
-  const timer = setTimeout(() => upstream.destroy(new Error('no answer')), connectTimeoutMs);
-  let connected = false;
-  upstream.on('connect', () => {
-    connected = true;
-    clearTimeout(timer);
-    client.pipe(upstream);
-    upstream.pipe(client);
-  });
-  upstream.on('error', () => upstream.destroy());
-  upstream.on('close', (broken) => {
-    clearTimeout(timer);
-    if (client.destroyed) return;
-    if (!connected) carry(listener, client, left - 1);
-    // What the backend has said in full may still be on its way to the client.
-    else if (broken) client.destroy();
-    else client.end();
-  });
-  client.on('close', () => upstream.destroy());
+async function carry({ dial = dialDirectly }: ProxyOptions, listener: Listener, client: Socket): Promise<void> {
+  const failed = new Set<Backend>(), { route } = listener;
+  while (!client.destroyed) {
+    const backends = route.backends.filter((each) => !failed.has(each));
+    const backend = listener.pick({ ...route, backends }, client.remoteAddress ?? '');
+    if (backend === null) return void client.resetAndDestroy();
+    const upstream = await dial(backend).catch(() => null);
+    if (upstream !== null) return splice(client, upstream);
+    failed.add(backend);
+  }
 }
 
-function listenUdp(options: ProxyOptions, route: Route): Listener {
+function dialDirectly({ ip, port }: Backend): Promise<Duplex> {
+  return reach(ip, port, connectTimeoutMs);
+}
+
+function splice(client: Socket, upstream: Duplex): void {
+  upstream.on('error', () => client.destroy());
+  if (client.destroyed) return void upstream.destroy();
+  // What the backend has said in full may still be on its way to the client.
+  upstream.on('close', () => client.end());
+  client.on('close', () => upstream.destroy());
+  client.pipe(upstream).pipe(client);
+}
+
+function listenUdp(options: ProxyOptions, route: ProxyRoute): Listener {
   let front = createSocket('udp4'), timer: NodeJS.Timeout | null = null;
   let told = false, closed = false;
   const clients = new Map<string, UdpClient>();
@@ -136,7 +145,7 @@ function listenUdp(options: ProxyOptions, route: Route): Listener {
     clients.delete(name);
   };
   const listener: Listener = {
-    backends: route.backends, next: -1,
+    route, pick: createBalancer(),
     close() {
       closed = true;
       if (timer !== null) clearTimeout(timer);
@@ -145,7 +154,7 @@ function listenUdp(options: ProxyOptions, route: Route): Listener {
     },
     changed() {
       const isGone = ({ ip, port }: Backend): boolean =>
-        !listener.backends.some((each) => each.ip === ip && each.port === port);
+        !listener.route.backends.some((each) => each.ip === ip && each.port === port);
       for (const [name, { backend }] of [...clients]) if (isGone(backend)) forget(name);
     },
   };
@@ -168,7 +177,7 @@ function listenUdp(options: ProxyOptions, route: Route): Listener {
     const name = `${from.address}:${from.port}`;
     let client = clients.get(name);
     if (client === undefined) {
-      const backend = pick(listener);
+      const backend = listener.pick(listener.route, from.address);
       if (backend === null || clients.size >= udpClientsMax) return;
       const socket = createSocket('udp4');
       socket.on('message', (answer) => front.send(answer, from.port, from.address));

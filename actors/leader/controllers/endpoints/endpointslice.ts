@@ -7,6 +7,9 @@
 // empty slice.
 
 import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
+import { zoneLabel } from '../../../../cluster/objects/node-network.ts';
+import { namedPort } from '../../../../cluster/objects/served-ports.ts';
 import {
   createOp, deleteOp, keyOf, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../../cluster/objects/objects.ts';
@@ -50,7 +53,7 @@ export function reconcileSlices(state: State, key: string, context: ReconcileCon
   const slices = list<EndpointSlice>(state, resources.endpointSlices, namespace)
     .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === service.metadata.name
       && metadata.labels[managedByLabel] === managedBy && metadata.deletionTimestamp === undefined);
-  const ops = planSlices(service, groupByPorts(service, pods), slices, context);
+  const ops = planSlices(service, groupByPorts(state, service, pods), slices, context);
   return ops.length === 0 ? nothing : { steps: [{ ops }] };
 }
 
@@ -67,6 +70,10 @@ function servicesOf(state: State, { key, object, previous }: Change): readonly s
     const name = object.metadata.labels?.[serviceNameLabel];
     return name === undefined ? [] : [objectKey(resources.services, namespace, name)];
   }
+  if (resource === resources.nodes && previous !== null) {
+    const moved = object.metadata.labels?.[zoneLabel] !== previous.metadata.labels?.[zoneLabel];
+    return moved ? [...endpointSliceController.allKeys(state)] : [];
+  }
   if (resource !== resources.pods) return [];
   return list<Service>(state, resources.services, namespace)
     .filter(({ spec }) => matchesLabels(spec.selector, object.metadata.labels)
@@ -78,19 +85,21 @@ function servicesOf(state: State, { key, object, previous }: Change): readonly s
 
 /** It has an address and may still use it. */
 function isEndpoint(pod: Pod): boolean {
-  return !isEnded(pod) && (pod.status?.podIP ?? '') !== '';
+  return !isEnded(pod) && isIpv4(pod.status?.podIP ?? '');
 }
 
-function endpointOf(service: Service, pod: Pod): Endpoint {
+function endpointOf(state: State, service: Service, pod: Pod): Endpoint {
   const serving = isReady(pod), terminating = isTerminating(pod);
   const ready = service.spec.publishNotReadyAddresses === true || (serving && !terminating);
   const { hostname, nodeName, subdomain } = pod.spec as Pod['spec'] & { readonly subdomain?: string };
   const named = hostname !== undefined && hostname !== '' && subdomain === service.metadata.name;
+  const zone = nodeName ? get(state, objectKey(resources.nodes, '', nodeName))?.metadata.labels?.[zoneLabel] : undefined;
   return {
     addresses: [pod.status?.podIP ?? ''],
     conditions: { ready, serving, terminating },
     ...(named ? { hostname } : {}),
     ...(nodeName === undefined ? {} : { nodeName }),
+    ...(zone === undefined ? {} : { zone }),
     targetRef: {
       kind: 'Pod', namespace: pod.metadata.namespace ?? '', name: pod.metadata.name, uid: pod.metadata.uid,
     },
@@ -113,23 +122,18 @@ function portsOf(service: Service, pod: Pod): SlicePorts {
 function targetOf(pod: Pod, target: number | string, protocol: string): number | null {
   if (typeof target === 'number') return target;
   if (/^[0-9]+$/.test(target)) return Number(target);
-  for (const container of pod.spec.containers) {
-    for (const port of container.ports ?? []) {
-      if (port.name === target && (port.protocol ?? 'TCP') === protocol) return port.containerPort;
-    }
-  }
-  return null;
+  return namedPort(pod, target, protocol);
 }
 
 interface Group { readonly ports: SlicePorts; readonly endpoints: readonly Endpoint[] }
 
-function groupByPorts(service: Service, pods: readonly Pod[]): ReadonlyMap<string, Group> {
+function groupByPorts(state: State, service: Service, pods: readonly Pod[]): ReadonlyMap<string, Group> {
   const groups = new Map<string, { ports: SlicePorts; endpoints: Endpoint[] }>();
   for (const pod of [...pods].sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
     const ports = portsOf(service, pod), text = canonicalText(ports);
     const group = groups.get(text) ?? { ports, endpoints: [] };
     groups.set(text, group);
-    group.endpoints.push(endpointOf(service, pod));
+    group.endpoints.push(endpointOf(state, service, pod));
   }
   if (groups.size === 0) groups.set('[]', { ports: [], endpoints: [] });
   return groups;

@@ -1,0 +1,52 @@
+// Keeps the node's pod network in line with the local state. It needs no quorum.
+
+import { setup } from 'xstate';
+import { limits } from '../../../cluster/limits.ts';
+import type { Concerns } from '../../../cluster/state/concerns.ts';
+import { startRoot } from '../../root.ts';
+import type { PeerServices } from '../../services.ts';
+import type { Agent } from '../agent.ts';
+import { networkPlan } from './plan.ts';
+
+const podNetworkMachine = setup({
+  types: { events: {} as { readonly type: 'start' } | { readonly type: 'changed' } },
+  actions: { configure: () => undefined },
+}).createMachine({
+  id: 'pod-network',
+  initial: 'waiting',
+  states: {
+    // A state that is still being replayed would remove routes that running pods depend on.
+    waiting: { on: { start: 'configured' } },
+    configured: { entry: 'configure', on: { changed: 'batching' } },
+    batching: { after: { [limits.routesSettleMs]: 'configured' } },
+  },
+});
+
+export function createPodNetworkAgent(services: PeerServices): Agent | null {
+  const port = services.host?.ports.podNetwork;
+  if (port === undefined) return null;
+  const { name } = services.self;
+  let hasIsolatedPods = false;
+
+  const configure = (): void => {
+    const plan = networkPlan(services.state(), name);
+    hasIsolatedPods = plan.pods.some(({ ingress, egress }) => ingress !== null || egress !== null);
+    port.configure(plan);
+  };
+  const machine = podNetworkMachine.provide({ actions: { configure } });
+  const actor = startRoot(machine, { id: 'pod-network', clock: services.clock });
+
+  function affectsPlan({ nodes, pods, references, networkPolicies }: Concerns): boolean {
+    if (nodes.size > 0 || references.has('kube-system') || networkPolicies === true) return true;
+    // A policy can select pods on any node.
+    return hasIsolatedPods ? pods.size > 0 : pods.has(name);
+  }
+
+  return {
+    start: () => actor.send({ type: 'start' }),
+    changes(concerns) {
+      if (affectsPlan(concerns)) actor.send({ type: 'changed' });
+    },
+    stop: () => actor.stop(),
+  };
+}

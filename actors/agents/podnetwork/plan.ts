@@ -1,0 +1,50 @@
+// Derives a node's network plan from the cluster state.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
+import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import { servedPorts } from '../../../cluster/objects/served-ports.ts';
+import type { ConfigMap, Node, Pod } from '../../../cluster/objects/types.ts';
+import type { HostPort, NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { createPolicyCompiler } from './policy.ts';
+
+export function networkPlan(state: State, nodeName: string): NetworkPlan {
+  const self = get<Node>(state, objectKey(resources.nodes, '', nodeName));
+  const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
+  const allowed = createPolicyCompiler(state);
+  return {
+    config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
+    self: self === null ? null : networkNode(self),
+    nodes: networkNodes(list<Node>(state, resources.nodes)),
+    pods: pods.map((pod) => ({
+      uid: pod.metadata.uid,
+      hostPorts: hostPortsOf(pod),
+      ingress: allowed(pod, 'Ingress'),
+      egress: allowed(pod, 'Egress'),
+    })),
+  };
+}
+
+/** The state returns the same list until a node changes, and simulated peers share it. */
+const nodesCache = new WeakMap<readonly Node[], readonly NetworkNode[]>();
+
+function networkNodes(nodes: readonly Node[]): readonly NetworkNode[] {
+  const result = nodesCache.get(nodes) ?? nodes.flatMap((node) => networkNode(node) ?? []);
+  nodesCache.set(nodes, result);
+  return result;
+}
+
+function networkNode(node: Node): NetworkNode | null {
+  const address = internalAddress(node);
+  if (address === null || owningPeer(node) === null) return null;
+  return { name: node.metadata.name, address, subnet: podSubnet(node) };
+}
+
+function hostPortsOf(pod: Pod): readonly HostPort[] {
+  return servedPorts(pod).flatMap(({ protocol = 'TCP', hostIP = '', hostPort = 0, containerPort }) =>
+    hostPort === 0 ? [] : [{ protocol, hostIP: hostIP === '0.0.0.0' ? '' : hostIP, hostPort, containerPort }]);
+}

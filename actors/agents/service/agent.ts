@@ -1,0 +1,26 @@
+// Runs the Service actor once the state is complete. Until then the kernel keeps the rules of the previous run.
+
+import type { PeerServices } from '../../services.ts';
+import type { Agent } from '../agent.ts';
+import { createServiceActor } from './machine.ts';
+import type { ServiceActor } from './machine.ts';
+import { trackViewpoint } from './viewpoint.ts';
+
+export function createServiceAgent(services: PeerServices): Agent {
+  const viewpoint = trackViewpoint(services);
+  let actor: ServiceActor | null = null;
+  return {
+    start() {
+      actor = createServiceActor(services, viewpoint);
+    },
+    changes(concerns) {
+      if (concerns.nodes.has(services.self.name) && viewpoint.zoneChanged()) actor?.reset();
+      else actor?.changes(concerns);
+    },
+    liveness(peer) {
+      if (viewpoint.updateLiveness(peer)) actor?.reset();
+    },
+    reset: () => actor?.reset(),
+    stop: () => actor?.stop(),
+  };
+}

@@ -1,0 +1,59 @@
+// What makes one node's routes differ from another's: its name, its zone, and the nodes that it can't reach.
+
+import { objectKey, peerId } from '../../../cluster/ids.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
+import { internalAddress, owningPeer, zoneLabel } from '../../../cluster/objects/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import type { Liveness } from '../../../cluster/protocol/gossip.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../services.ts';
+
+export interface Viewpoint {
+  readonly node: string;
+  readonly zone: string | undefined;
+  /** Nodes that gossip suspects or considers dead: by name, and by address for endpoints that name no node. */
+  readonly down: ReadonlyMap<string, Liveness>;
+}
+
+export interface ViewpointTracker {
+  current(): Viewpoint;
+  /** Returns whether the member's status has changed. */
+  updateLiveness(peer: PeerId): boolean;
+  /** Whether this node is in another zone than at the last call of `current`. */
+  zoneChanged(): boolean;
+}
+
+export function trackViewpoint(services: PeerServices): ViewpointTracker {
+  const { name, id } = services.self;
+  const downPeers = new Map<PeerId, Liveness>();
+  const ownZone = (): string | undefined =>
+    get<Node>(services.state(), objectKey(resources.nodes, '', name))?.metadata.labels?.[zoneLabel];
+  let zone: string | undefined;
+
+  function downNodes(): ReadonlyMap<string, Liveness> {
+    const down = new Map<string, Liveness>();
+    if (downPeers.size === 0) return down;
+    for (const node of list<Node>(services.state(), resources.nodes)) {
+      const peer = owningPeer(node);
+      const status = peer === null ? undefined : downPeers.get(peerId(peer));
+      if (status !== undefined) down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
+    }
+    return down;
+  }
+
+  return {
+    current() {
+      zone = ownZone();
+      return { node: name, zone, down: downNodes() };
+    },
+    updateLiveness(peer) {
+      const { status, stranger } = services.liveness(peer);
+      if (status === 'alive' || stranger === true || peer === id) return downPeers.delete(peer);
+      const changed = downPeers.get(peer) !== status;
+      downPeers.set(peer, status);
+      return changed;
+    },
+    zoneChanged: () => zone !== ownZone(),
+  };
+}

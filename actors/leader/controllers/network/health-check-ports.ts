@@ -1,0 +1,40 @@
+// Assigns spec.healthCheckNodePort to LoadBalancer Services whose external traffic policy is Local.
+
+import { splitKey } from '../../../../cluster/ids.ts';
+import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
+import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import type { Service } from '../../../../cluster/objects/types.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, Reconciliation } from '../controller.ts';
+
+const theKey = 'health-check-ports/cluster';
+
+export const healthCheckPortsController: ControllerDefinition = {
+  name: 'health-check-ports',
+  component: 'service-controller',
+  keysOf: (_, { key, object }) =>
+    splitKey(key).resource === resources.services && hasHealthCheck(object as Service) ? [theKey] : [],
+  allKeys: () => [theKey],
+  reconcile: assignNextPort,
+};
+
+function hasHealthCheck({ spec }: Service): boolean {
+  return spec.type === 'LoadBalancer' && spec.externalTrafficPolicy === 'Local';
+}
+
+/** Serves the Service that has waited longest. Its update triggers the next round. */
+function assignNextPort(state: State): Reconciliation {
+  const services = list<Service>(state, resources.services).filter(hasHealthCheck);
+  const [service] = services.filter(({ spec }) => !spec.healthCheckNodePort)
+    .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
+  if (service === undefined) return nothing;
+  const taken = new Set(services.map(({ spec }) => spec.healthCheckNodePort));
+  for (let port: number = podNetworkLimits.healthCheckPortMin; port <= podNetworkLimits.healthCheckPortMax; port++) {
+    if (taken.has(port)) continue;
+    const updated = { ...service, spec: { ...service.spec, healthCheckNodePort: port } };
+    return { steps: [{ ops: [updateOp(resources.services, service, updated)] }] };
+  }
+  return nothing;
+}

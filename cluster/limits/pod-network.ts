@@ -1,0 +1,31 @@
+// Limits of the pod network and of Services.
+
+export const podNetworkLimits = {
+  /** A /24 holds 253 pods, over twice a node's 110, so a freed address is not reused soon. */
+  nodeSubnetPrefix: 24,
+  /** Nodes that get a subnet in one command. A conflict on any of them repeats the whole command. */
+  subnetsPerCommandMax: 32,
+  /** Node addresses in a LoadBalancer's status. Every node has a rule for each of them. */
+  ingressAddressesMax: 32,
+  /** Health check ports lie just below the node port range, so that they never collide with a node port. */
+  healthCheckPortMin: 29_000,
+  healthCheckPortMax: 29_999,
+  /** Connections to one health check port. Load balancers use a few. */
+  healthCheckConnectionsMax: 256,
+  /** A health check connection that is silent for this long is closed. */
+  healthCheckIdleMs: 10_000,
+  /** Clients remembered for session affinity, per endpoint in the kernel and per port in the relay. */
+  affinityClientsMax: 65_535,
+  /** How often the kernel's rules are checked. This bounds the outage after a firewall reload. */
+  repairIntervalMs: 2_000,
+  /** How often links and iptables rules are checked as well, which takes several commands. */
+  fullRepairIntervalMs: 10_000,
+  /** How long a new sandbox waits for its node's subnet before the kubelet is told to retry. */
+  subnetWaitMs: 10_000,
+  /** nft, ip, iptables and conntrack are killed after this. Loading thousands of Services takes seconds. */
+  commandTimeoutMs: 60_000,
+  /** Enough for a listing of a full default conntrack table. */
+  commandOutputBytesMax: 64 * 1024 * 1024,
+  /** Distinct warnings that are remembered so that each is logged once. */
+  warningsMax: 4_096,
+} as const;

@@ -1,0 +1,62 @@
+// IPv4 addresses and ranges as numbers. Only the canonical dotted form parses.
+
+export interface Subnet {
+  readonly base: number;
+  readonly prefix: number;
+  /** The number of addresses, including the first and the last. */
+  readonly size: number;
+}
+
+const byte = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const addressPattern = new RegExp(`^${byte}\\.${byte}\\.${byte}\\.${byte}$`);
+
+export function isIpv4(text: string): boolean {
+  return addressPattern.test(text);
+}
+
+export function parseAddress(text: string): number | null {
+  return addressPattern.exec(text)?.slice(1).reduce((sum, part) => sum * 256 + Number(part), 0) ?? null;
+}
+
+export function formatAddress(address: number): string {
+  return [24, 16, 8, 0].map((shift) => (address >>> shift) & 255).join('.');
+}
+
+/** Host bits are cleared, so 10.1.2.3/8 is 10.0.0.0/8. */
+export function parseSubnet(text: string): Subnet | null {
+  const match = /^([\d.]+)\/(3[0-2]|[12]?\d)$/.exec(text);
+  const address = parseAddress(match?.[1] ?? '');
+  return address === null ? null : subnetAround(address, Number(match?.[2]));
+}
+
+export function subnetAround(address: number, prefix: number): Subnet {
+  const size = 2 ** (32 - prefix);
+  return { base: address - (address % size), prefix, size };
+}
+
+export function formatSubnet({ base, prefix }: Subnet): string {
+  return `${formatAddress(base)}/${prefix}`;
+}
+
+export function contains({ base, size }: Subnet, ip: string): boolean {
+  const address = parseAddress(ip);
+  return address !== null && address >= base && address < base + size;
+}
+
+export function overlaps(a: Subnet, b: Subnet): boolean {
+  return a.base < b.base + b.size && b.base < a.base + a.size;
+}
+
+export function isLoopback(ip: string): boolean {
+  return ip.startsWith('127.');
+}
+
+export function firstAddress(subnet: Subnet): string {
+  return formatAddress(subnet.base + 1);
+}
+
+/** A node's own address on its pod subnet. */
+export function gatewayOf(podCIDR: string): string | null {
+  const subnet = parseSubnet(podCIDR);
+  return subnet === null ? null : firstAddress(subnet);
+}

@@ -1,0 +1,66 @@
+// The cluster's network settings, which are stored in the ConfigMap kube-system/shoal-network.
+
+import { objectKey } from '../ids.ts';
+import type { ResourceName } from '../ids.ts';
+import { podNetworkLimits } from '../limits/pod-network.ts';
+import { formatSubnet, overlaps, parseSubnet } from './ipv4.ts';
+import type { Subnet } from './ipv4.ts';
+import { resources } from './objects.ts';
+import type { ConfigMap } from './types.ts';
+
+/** `auto` routes directly to nodes on the same LAN and tunnels to the others. `vxlan` always tunnels. */
+export type NetworkBackend = 'auto' | 'vxlan';
+
+export interface NetworkConfig {
+  readonly clusterCIDR: string;
+  readonly backend: NetworkBackend;
+  /** `none` leaves LoadBalancer Services to another controller, such as MetalLB. */
+  readonly loadBalancer: 'nodes' | 'none';
+}
+
+export const defaultNetworkConfig: NetworkConfig = {
+  clusterCIDR: '10.244.0.0/16', backend: 'auto', loadBalancer: 'nodes',
+};
+
+const metadata = { namespace: 'kube-system', name: 'shoal-network' };
+export const networkConfigKey = objectKey(resources.configMaps, metadata.namespace, metadata.name);
+
+export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | null {
+  if (stored === null) return null;
+  const { clusterCIDR = '', backend, loadBalancer } = stored.data ?? {};
+  return {
+    clusterCIDR,
+    backend: backend === 'vxlan' ? 'vxlan' : 'auto',
+    loadBalancer: loadBalancer === 'none' ? 'none' : 'nodes',
+  };
+}
+
+interface NewConfigMap {
+  readonly resource: ResourceName;
+  readonly object: Omit<ConfigMap, 'metadata'> & { readonly metadata: typeof metadata };
+}
+
+/** The ConfigMap that a leader creates if the cluster has none. */
+export function networkConfigObject(config: NetworkConfig): NewConfigMap {
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { ...config } };
+  return { resource: resources.configMaps, object };
+}
+
+const reservedRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4'];
+
+/** Returns the range for pod addresses, or the reason why `text` can't be one. */
+export function parseClusterCidr(text: string, serviceCidr: string): Subnet | string {
+  const range = parseSubnet(text);
+  if (range === null) return `must be an IPv4 range such as ${defaultNetworkConfig.clusterCIDR}`;
+  if (formatSubnet(range) !== text) return `has host bits set; did you mean ${formatSubnet(range)}?`;
+  const { nodeSubnetPrefix } = podNetworkLimits;
+  if (range.prefix < 8 || range.prefix > nodeSubnetPrefix) {
+    return `must be between /8 and /${nodeSubnetPrefix}, because each node gets a /${nodeSubnetPrefix} of it`;
+  }
+  for (const taken of [serviceCidr, ...reservedRanges]) {
+    const other = parseSubnet(taken);
+    if (other === null || !overlaps(range, other)) continue;
+    return `overlaps the ${taken === serviceCidr ? 'Service' : 'reserved'} range ${taken}`;
+  }
+  return range;
+}

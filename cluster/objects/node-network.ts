@@ -1,0 +1,23 @@
+// A Node's place in the network: its address and its pod subnet.
+
+import { isIpv4, parseSubnet } from './ipv4.ts';
+import type { Subnet } from './ipv4.ts';
+import type { Node } from './types.ts';
+
+export const zoneLabel = 'topology.kubernetes.io/zone';
+
+export function internalAddress(node: Node): string | null {
+  const found = node.status?.addresses?.find(({ type, address }) => type === 'InternalIP' && isIpv4(address));
+  return found?.address ?? null;
+}
+
+/** Null if the node has no subnet, or one that is too large or too small to route. */
+export function podSubnet(node: Node): Subnet | null {
+  const subnet = parseSubnet(node.spec?.podCIDR ?? '');
+  return subnet !== null && subnet.prefix >= 16 && subnet.prefix <= 30 ? subnet : null;
+}
+
+/** Null for a Node that no peer registered. Such a node is not part of the pod network. */
+export function owningPeer(node: Node): string | null {
+  return node.metadata.annotations?.['shoal.dev/peer-id'] ?? null;
+}

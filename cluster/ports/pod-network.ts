@@ -1,0 +1,57 @@
+// The port for the pod network: this node's subnet, routes to other nodes, host ports and network policies.
+
+import type { Subnet } from '../objects/ipv4.ts';
+import type { NetworkConfig } from '../objects/network-config.ts';
+
+export interface PodNetworkPort {
+  /** Replaces the previous plan. The adapter retries by itself, and what it sets up outlives the peer. */
+  configure(plan: NetworkPlan): void;
+}
+
+export interface NetworkPlan {
+  /** Null until a leader that supports the pod network has stored the settings. */
+  readonly config: NetworkConfig | null;
+  /** Null until this node has registered. */
+  readonly self: NetworkNode | null;
+  /** All nodes, including this one, sorted by name. */
+  readonly nodes: readonly NetworkNode[];
+  /** This node's unfinished pods, except those on the host's network. */
+  readonly pods: readonly NetworkPod[];
+}
+
+export interface NetworkNode {
+  readonly name: string;
+  readonly address: string;
+  readonly subnet: Subnet | null;
+}
+
+/** A pod is identified by uid, so that its rules can be in force before it has reported an address. */
+export interface NetworkPod {
+  readonly uid: string;
+  readonly hostPorts: readonly HostPort[];
+  /** Null if no NetworkPolicy isolates the pod in this direction. Otherwise only these connections pass. */
+  readonly ingress: readonly AllowRule[] | null;
+  readonly egress: readonly AllowRule[] | null;
+}
+
+export interface HostPort {
+  readonly protocol: 'TCP' | 'UDP';
+  /** Empty for all of the node's addresses. */
+  readonly hostIP: string;
+  readonly hostPort: number;
+  readonly containerPort: number;
+}
+
+export interface AllowRule {
+  /** The other end must be in one of these ranges and in none of `except`. Never empty. */
+  readonly peers: readonly Subnet[];
+  readonly except: readonly Subnet[];
+  /** Null for all protocols and ports. */
+  readonly ports: PortRange | null;
+}
+
+export interface PortRange {
+  readonly protocol: 'TCP' | 'UDP' | 'SCTP';
+  readonly first: number;
+  readonly last: number;
+}

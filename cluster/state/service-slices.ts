@@ -1,0 +1,20 @@
+// Finds the EndpointSlices of a Service without scanning its namespace each time.
+
+import { resources, serviceNameLabel } from '../objects/objects.ts';
+import type { EndpointSlice, Service } from '../objects/types.ts';
+import { list } from './query.ts';
+import type { State } from './state.ts';
+
+/** The state returns the same list until a slice changes. */
+const indexes = new WeakMap<readonly EndpointSlice[], ReadonlyMap<string, readonly EndpointSlice[]>>();
+
+/** The Service's IPv4 slices, sorted by name. */
+export function slicesOfService(state: State, { metadata }: Service): readonly EndpointSlice[] {
+  const slices = list<EndpointSlice>(state, resources.endpointSlices, metadata.namespace);
+  const index = indexes.get(slices) ?? Map.groupBy(
+    slices.filter(({ addressType }) => addressType === 'IPv4'),
+    (slice) => slice.metadata.labels?.[serviceNameLabel] ?? '',
+  );
+  indexes.set(slices, index);
+  return index.get(metadata.name) ?? [];
+}

@@ -1,0 +1,33 @@
+// Checks and formats values for nft. Text from the cluster enters a rule only after these checks, or as a hash.
+
+import { formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+
+export function isPort(value: number): boolean {
+  return Number.isInteger(value) && value > 0 && value <= 65_535;
+}
+
+export function isProtocol(value: string): boolean {
+  return value === 'TCP' || value === 'UDP' || value === 'SCTP';
+}
+
+export function isEndpoint({ ip, port }: { readonly ip: string; readonly port: number }): boolean {
+  return isIpv4(ip) && isPort(port);
+}
+
+/** Leaves out ranges that lie within others, because nft refuses overlapping intervals. */
+export function rangeElements(subnets: readonly Subnet[]): readonly string[] {
+  const elements: string[] = [];
+  let end = 0;
+  for (const subnet of subnets.toSorted((a, b) => a.base - b.base || b.size - a.size)) {
+    if (subnet.base < end) continue;
+    elements.push(formatSubnet(subnet));
+    end = subnet.base + subnet.size;
+  }
+  return elements;
+}
+
+/** `subnets` must not be empty. */
+export function rangeSet(subnets: readonly Subnet[]): string {
+  return `{ ${rangeElements(subnets).join(', ')} }`;
+}

@@ -1,0 +1,112 @@
+// A peer's whole nftables table: the hooks, and the order in which they consult Services, host ports and policies.
+
+import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
+import type { Route } from '../../../cluster/ports/traffic.ts';
+import { bridgePrefix, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import { rangeElements } from './literals.ts';
+import { podObjects } from './pods.ts';
+import type { AddressedPod } from './pods.ts';
+import { serviceObjects } from './services.ts';
+import { chain, set } from './table.ts';
+import type { TableObject } from './table.ts';
+
+export interface RulesetInput {
+  readonly bridge: string;
+  /** The bridge's subnet. Null if this node has no bridge. */
+  readonly subnet: Subnet | null;
+  /** The node has a loopback address, as in `shoal dev`, and so doesn't own the host's other addresses. */
+  readonly onLoopback: boolean;
+  readonly hasTunnel: boolean;
+  readonly nodes: readonly NetworkNode[];
+  readonly routes: readonly Route[];
+  readonly pods: readonly AddressedPod[];
+}
+
+const frontend = 'ip daddr . meta l4proto . th dport';
+/** Loopback addresses are served by the relay. */
+const toThisHost = 'ip daddr != 127.0.0.0/8 fib daddr type local';
+const ranges = 'ipv4_addr; flags interval';
+
+export function ruleset(input: RulesetInput): readonly TableObject[] {
+  const { subnet, nodes, routes, pods } = input;
+  const subnets = nodes.flatMap((node) => node.subnet ?? []);
+  return [
+    set('local-pods', ranges, rangeElements(subnet === null ? [] : [subnet])),
+    set('all-pods', ranges, rangeElements(subnets)),
+    set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
+    set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
+    set('hairpin', 'ipv4_addr . ipv4_addr', pods.map(({ ip }) => `${ip} . ${ip}`)),
+    ...serviceObjects(routes),
+    ...podObjects(pods),
+    ...natChains(input),
+    ...filterChains(input),
+    ...guardChains(input),
+  ];
+}
+
+function natChains({ bridge, onLoopback }: RulesetInput): readonly TableObject[] {
+  return [
+    chain('dispatch', [
+      `${frontend} vmap @services`,
+      ...onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`],
+      `${toThisHost} jump host-ports`,
+    ]),
+    chain('prerouting', [
+      // The pods of another peer on this host follow that peer's table.
+      `iifname "${bridgePrefix}*" iifname != "${bridge}" return`,
+      'jump dispatch',
+    ], 'nat hook prerouting priority -100'),
+    chain('output', ['jump dispatch'], 'nat hook output priority -100'),
+    chain('postrouting', [
+      'oif lo return',
+      `ct mark and ${masqueradeMark} != 0 masquerade fully-random`,
+      // A pod that reaches itself through a Service would discard packets from its own address.
+      'ct status dnat ip saddr . ip daddr @hairpin masquerade',
+      'ip saddr @local-pods ip daddr != @all-pods ip daddr != 224.0.0.0/3 masquerade fully-random',
+    ], 'nat hook postrouting priority 100'),
+  ];
+}
+
+function filterChains({ hasTunnel }: RulesetInput): readonly TableObject[] {
+  // The cluster's DNS servers are not pods, so no policy could select them.
+  const allowDns = 'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 accept';
+  const start = [
+    'ct state established,related accept',
+    // A packet that still has a Service's address after NAT has no endpoint to go to.
+    'ct state new ip daddr @cluster-ips goto refuse',
+    `ct state new ${frontend} @no-endpoints goto refuse`,
+  ];
+  return [
+    chain('refuse', ['meta l4proto tcp reject with tcp reset', 'reject']),
+    chain('filter-output', start, 'filter hook output priority -10'),
+    chain('filter-forward', [
+      ...start,
+      // NAT skips such packets, and the receiver would answer them by resetting a healthy connection.
+      'ct state invalid ip saddr @all-pods drop',
+      'ip saddr . ip daddr @hairpin accept',
+      allowDns,
+      'ip saddr vmap @egress-policies',
+      'ip daddr vmap @ingress-policies',
+    ], 'filter hook forward priority -10'),
+    chain('filter-input', [
+      ...start,
+      ...hasTunnel ? [`udp dport ${vxlanPort} ip saddr != @nodes drop`] : [],
+      allowDns,
+      'ip saddr vmap @egress-policies',
+    ], 'filter hook input priority -10'),
+  ];
+}
+
+/** These run before NAT, so they see the addresses that the pod wrote. */
+function guardChains({ bridge, subnet, onLoopback, hasTunnel }: RulesetInput): readonly TableObject[] {
+  const hook = 'filter hook prerouting priority -150', fromPod = `iifname "${bridge}"`;
+  const pods = chain('guard-pods', [
+    ...subnet === null ? [] : [`${fromPod} ip saddr != @local-pods drop`],
+    // After masquerading, a pod's packet would pass for this node's own tunnel traffic.
+    ...hasTunnel ? [`${fromPod} ip daddr @nodes udp dport ${vxlanPort} drop`] : [],
+  ], hook);
+  // In `shoal dev` pods reach the API on loopback addresses, but must do so only through a Service.
+  return onLoopback ? [pods, chain('guard-loopback', [`${fromPod} ip daddr 127.0.0.0/8 drop`], hook)] : [pods];
+}

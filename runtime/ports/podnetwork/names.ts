@@ -1,0 +1,37 @@
+// Names of what a peer creates in the kernel. They derive from its PeerId, so several peers can share a host.
+
+import { createHash } from 'node:crypto';
+
+export interface KernelNames {
+  readonly table: string;
+  readonly bridge: string;
+  readonly tunnel: string;
+  /** The metric that marks this peer's routes. It is high, so that a route of the host's own wins. */
+  readonly metric: number;
+}
+
+export const bridgePrefix = 'shoalb';
+export const tablePattern = /\bshoal-[0-9a-f]{12}$/gm;
+export const routeMetrics = { first: 830_000, count: 10_000 } as const;
+export const vxlanPort = 8472;
+/** A bit of the conntrack mark: the connection goes to a Service and needs source NAT. */
+export const masqueradeMark = '0x4000';
+
+export function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12);
+}
+
+export function tableName(owner: string): string {
+  return `shoal-${shortHash(owner)}`;
+}
+
+export function kernelNames(table: string): KernelNames {
+  const id = table.slice(-12, -4);
+  const metric = routeMetrics.first + (Number.parseInt(id, 16) % routeMetrics.count);
+  return { table, bridge: `${bridgePrefix}${id}`, tunnel: `shoalv${id}`, metric };
+}
+
+/** Derived from the IP address, so nodes need not exchange MAC addresses and ARP entries never go stale. */
+export function macOf(ip: string): string {
+  return ['02', '53', ...ip.split('.').map((part) => Number(part).toString(16).padStart(2, '0'))].join(':');
+}

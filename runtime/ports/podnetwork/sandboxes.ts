@@ -1,0 +1,55 @@
+// What a container runtime needs to put its sandboxes on the pod network.
+
+import { contains } from '../../../cluster/objects/ipv4.ts';
+import { connect, vethName } from './bridge.ts';
+import type { Bridge } from './bridge.ts';
+import { attempt } from './command.ts';
+import type { Lease, Leases } from './leases.ts';
+
+export interface SandboxNetwork {
+  /** Gives the bridge time to come up, since pods on the host's network use the DNS server on it. Never rejects. */
+  settled(): Promise<unknown>;
+  /** Picks the pod's address. Null if the cluster has no pod network yet, as during a rolling upgrade. */
+  allocate(uid: string, inUse: readonly Lease[]): Promise<string | null>;
+  /** Connects a running sandbox unless it is connected. The pod's rules are in force before its link is up. */
+  attach(sandbox: RunningSandbox): Promise<void>;
+}
+
+export interface RunningSandbox extends Lease { readonly id: string; readonly pid: number }
+
+export interface BridgeKeeper {
+  /** Waits until the bridge is up and the pod's rules are known. Null if the cluster has no pod network. */
+  bridgeFor(uid: string | null): Promise<Bridge | null>;
+  /** Loads the rules for the current leases, or rejects. */
+  loadRules(): Promise<void>;
+}
+
+export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): SandboxNetwork {
+  /** The latest sandbox at each address, so this is bounded by the subnet. */
+  const attachments = new Map<string, { readonly process: string; readonly done: Promise<void> }>();
+
+  async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
+    leases.adopt({ uid, ip });
+    const veth = vethName(`${id}/${pid}`);
+    if (await attempt('ip', ['-oneline', 'link', 'show', 'dev', veth, 'up'])) return;
+    const bridge = await keeper.bridgeFor(uid);
+    if (bridge === null || !contains(bridge.subnet, ip)) throw new Error(`${ip} is not in this node's pod subnet`);
+    await keeper.loadRules();
+    await connect(bridge, veth, pid, ip);
+  }
+
+  return {
+    settled: () => keeper.bridgeFor(null).catch(() => null),
+    async allocate(uid, inUse) {
+      const bridge = await keeper.bridgeFor(uid);
+      return bridge === null ? null : leases.allocate(bridge.subnet, uid, inUse);
+    },
+    attach(sandbox) {
+      const process = `${sandbox.id}/${sandbox.pid}`, known = attachments.get(sandbox.ip);
+      if (known?.process === process) return known.done;
+      const done = attach(sandbox);
+      attachments.set(sandbox.ip, { process, done });
+      return done;
+    },
+  };
+}

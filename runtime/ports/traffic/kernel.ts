@@ -1,0 +1,185 @@
+// Brings the kernel in line with the wanted routes and network plan, and repairs it when something else changes it.
+// One pass runs at a time. Each step is idempotent, and a step that fails holds up no other.
+
+import { EventEmitter, once } from 'node:events';
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import type { Route } from '../../../cluster/ports/traffic.ts';
+import type { AddressedPod } from '../nftables/pods.ts';
+import { ruleset } from '../nftables/ruleset.ts';
+import { openTable } from '../nftables/table.ts';
+import type { Table } from '../nftables/table.ts';
+import { ensureBridge } from '../podnetwork/bridge.ts';
+import type { Bridge } from '../podnetwork/bridge.ts';
+import { markRunning, releaseHostTraffic, removeAbandoned } from '../podnetwork/cleanup.ts';
+import { allowForwarding, enableSysctl } from '../podnetwork/forwarding.ts';
+import { readLinks, readRoutes } from '../podnetwork/host.ts';
+import type { KernelNames } from '../podnetwork/names.ts';
+import { ensureRoutes, ensureTunnel } from '../podnetwork/routes.ts';
+import { topologyOf } from '../podnetwork/topology.ts';
+import { affectedFrontends, frontendsOf, sweepConntrack } from './conntrack-sweep.ts';
+import type { Frontends } from './conntrack-sweep.ts';
+
+export interface Wanted {
+  readonly plan: NetworkPlan;
+  readonly routes: readonly Route[];
+  readonly pods: readonly AddressedPod[];
+  /** The container runtime puts its sandboxes on a bridge. */
+  readonly bridged: boolean;
+}
+
+export interface KernelOptions {
+  readonly names: KernelNames;
+  readonly onLoopback: boolean;
+  onGateway(ip: string): void;
+  log(line: string): void;
+  warn(message: string): void;
+}
+
+export class Kernel {
+  readonly #options: KernelOptions;
+  readonly #table: Table;
+  readonly #passes = new EventEmitter().setMaxListeners(0);
+  readonly #timer: NodeJS.Timeout;
+  readonly #unmark: () => void;
+  /** Why a step last failed, by step. */
+  readonly #failures = new Map<string, string>();
+  #wanted: Wanted | null = null;
+  #loaded: Wanted | null = null;
+  #swept: Frontends = new Map();
+  #bridge: Bridge | null = null;
+  #hasTunnel = false;
+  /** What the links were last set up from, and when. */
+  #linked = { inputs: '', atMs: 0 };
+  #last: Promise<unknown> = Promise.resolve();
+  #queued = false;
+  #checkDue = false;
+
+  constructor(options: KernelOptions) {
+    const { table } = options.names;
+    this.#options = options;
+    this.#table = openTable(table);
+    this.#unmark = markRunning(table);
+    if (!options.onLoopback) this.#last = this.#step('clean up', () => removeAbandoned(table, options.log));
+    this.#timer = setInterval(() => {
+      this.#checkDue = true;
+      this.#schedule();
+    }, podNetworkLimits.repairIntervalMs).unref();
+  }
+
+  apply(wanted: Wanted): void {
+    this.#wanted = wanted;
+    this.#schedule();
+  }
+
+  /** Resolves once the rules last given to `apply` are in force. */
+  async rulesLoaded(): Promise<void> {
+    await this.#last;
+    const failure = this.#failures.get(loadRules);
+    if (failure !== undefined) throw new Error(failure);
+  }
+
+  /** Waits until the bridge is up and the pod, if any, is in the plan. Null if the cluster has no pod network. */
+  async bridgeFor(uid: string | null): Promise<Bridge | null> {
+    const signal = AbortSignal.timeout(podNetworkLimits.subnetWaitMs);
+    while (!signal.aborted) {
+      const planned = uid === null || this.#wanted?.plan.pods.some((pod) => pod.uid === uid);
+      if (this.#bridge !== null && planned) return this.#bridge;
+      await once(this.#passes, 'done', { signal }).catch(() => undefined);
+    }
+    const plan = this.#wanted?.plan;
+    if (plan === undefined || plan.self?.subnet) {
+      throw new Error(`the pod network is not ready: ${this.#failures.get(setUpBridge) ?? 'see the peer\'s log'}`);
+    }
+    if (plan.config === null) return null;
+    throw new Error(`this node has no pod subnet; if the range ${JSON.stringify(plan.config.clusterCIDR)} is full `
+      + 'or invalid, change clusterCIDR in the ConfigMap kube-system/shoal-network');
+  }
+
+  /** Finishes pending work and leaves everything in force. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    await this.#last;
+    if (this.#options.onLoopback) await releaseHostTraffic(this.#options.names.table);
+    this.#unmark();
+  }
+
+  #schedule(): void {
+    if (this.#queued) return;
+    this.#queued = true;
+    this.#last = this.#last.then(async () => {
+      this.#queued = false;
+      if (this.#wanted !== null) await this.#pass(this.#wanted);
+      this.#passes.emit('done');
+    });
+  }
+
+  async #pass(wanted: Wanted): Promise<void> {
+    const check = this.#checkDue;
+    this.#checkDue = false;
+    const flushed = check && await this.#table.wasFlushed();
+    if (flushed) {
+      this.#options.log('the Service rules were flushed, probably by a firewall reload; restoring them');
+      this.#swept = new Map();
+    }
+    const { config, self, nodes } = wanted.plan;
+    const inputs = (): string => JSON.stringify([config, self, nodes, wanted.bridged, readRoutes()]);
+    const overdue = check && performance.now() - this.#linked.atMs >= podNetworkLimits.fullRepairIntervalMs;
+    if (flushed || overdue || inputs() !== this.#linked.inputs) {
+      await this.#step('read the host\'s interfaces', () => this.#syncLinks(wanted));
+      this.#linked = { inputs: inputs(), atMs: performance.now() };
+      this.#loaded = null;
+    }
+    if (this.#loaded !== wanted) await this.#step(loadRules, () => this.#syncRules(wanted));
+  }
+
+  async #syncLinks({ plan, bridged }: Wanted): Promise<void> {
+    const { names, onLoopback, onGateway, warn } = this.#options;
+    if (plan.self === null || (onLoopback && !bridged)) return;
+    const links = await readLinks();
+    const topology = topologyOf(plan, links, readRoutes());
+    const { subnet, mtu, remotes } = topology;
+    for (const warning of topology.warnings) warn(warning);
+    await this.#step('allow forwarding', () => allowForwarding(names));
+    this.#hasTunnel = subnet !== null && remotes.some(({ device }) => device === null);
+    await this.#step('set up VXLAN', () => ensureTunnel(names.tunnel, topology, links));
+    const routable = remotes.filter(({ device }) => device !== null || this.#hasTunnel);
+    await this.#step('route to other nodes', () => ensureRoutes(names, routable));
+    if (!bridged || subnet === null) return;
+    await this.#step(setUpBridge, async () => {
+      const bridge = { name: names.bridge, subnet, mtu };
+      await ensureBridge(bridge, links);
+      if (onLoopback) enableSysctl(`net/ipv4/conf/${bridge.name}/route_localnet`);
+      if (this.#bridge?.subnet.base !== subnet.base) onGateway(firstAddress(subnet));
+      this.#bridge = bridge;
+    });
+  }
+
+  async #syncRules(wanted: Wanted): Promise<void> {
+    const { names: { bridge }, onLoopback } = this.#options;
+    const { plan: { nodes }, routes, pods } = wanted;
+    const subnet = this.#bridge?.subnet ?? null;
+    await this.#table.load(ruleset({ bridge, subnet, onLoopback, hasTunnel: this.#hasTunnel, nodes, routes, pods }));
+    this.#loaded = wanted;
+    const frontends = frontendsOf(routes, pods);
+    await this.#step('move clients off removed endpoints (is the package conntrack installed?)', async () => {
+      const affected = affectedFrontends(this.#swept, frontends);
+      this.#swept = frontends;
+      await sweepConntrack(affected);
+    });
+  }
+
+  async #step(what: string, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+      this.#failures.delete(what);
+    } catch (error) {
+      const message = `can't ${what}: ${error instanceof Error ? error.message : String(error)}`;
+      this.#failures.set(what, message);
+      this.#options.warn(message);
+    }
+  }
+}
+
+const loadRules = 'load the nftables rules', setUpBridge = 'set up the pod bridge';

@@ -1,0 +1,28 @@
+// Decides which ports the user-space proxy serves: those on loopback addresses, which the kernel doesn't forward
+// from, or all of them where the peer can't program the kernel.
+
+import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import type { Route } from '../../../cluster/ports/traffic.ts';
+import type { AddressedPod } from '../nftables/pods.ts';
+import type { ProxyRoute } from './proxy.ts';
+
+/** `address` is where the proxy listens. `nodePort` in the result is the port to listen on. */
+export function relayedRoutes(
+  address: string, routes: readonly Route[], pods: readonly AddressedPod[],
+): readonly ProxyRoute[] {
+  const services = routes.flatMap((route): readonly ProxyRoute[] => {
+    // A client on a loopback address is on this node, where the external policy doesn't apply.
+    const backends = route.local?.external === true && !isLoopback(address) ? route.local.backends : route.backends;
+    const external = route.externalAddresses?.find(({ ip }) => ip === address);
+    const relayed: ProxyRoute[] = route.nodePort > 0 ? [{ ...route, backends }] : [];
+    if (external) relayed.push({ ...route, backends, nodePort: route.port, sourceRanges: external.sourceRanges });
+    return relayed;
+  });
+  const hostPorts = pods.flatMap(({ ip, hostPorts: all }) => all
+    .filter(({ hostIP }) => hostIP === '' || isLoopback(hostIP))
+    .map(({ protocol, hostIP, hostPort, containerPort: port }): ProxyRoute => ({
+      name: `the pod at ${ip}`, protocol, clusterIP: '', port, nodePort: hostPort, backends: [{ ip, port }],
+      address: hostIP || address,
+    })));
+  return [...hostPorts, ...services];
+}

@@ -1,0 +1,82 @@
+// Removes from routes and host ports whatever this host can't or must not use, so that one bad value neither
+// reaches nft nor holds up other Services.
+
+import { contains, isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import type { HostPort, NetworkNode, NetworkPod } from '../../../cluster/ports/pod-network.ts';
+import type { Backend, ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
+import { isEndpoint, isPort, isProtocol } from '../nftables/literals.ts';
+import type { AddressedPod } from '../nftables/pods.ts';
+
+export interface Surroundings {
+  readonly hostIP: string;
+  readonly nodes: readonly NetworkNode[];
+  /** The subnet of this host's default Docker bridge. Other hosts usually have the same one. */
+  readonly dockerSubnet: Subnet | undefined;
+  /** The TCP ports that the peer itself listens on. */
+  readonly reservedPorts: readonly number[];
+  warn(message: string): void;
+}
+
+export function usableRoutes(routes: readonly Route[], around: Surroundings): readonly Route[] {
+  const { hostIP, nodes, dockerSubnet, warn } = around;
+  const nodeAddresses = new Set([hostIP, ...nodes.map(({ address }) => address)]);
+  const elsewhere = nodes.filter(({ address }) => address !== hostIP && !isLoopback(address));
+  const remoteNodes = new Set(elsewhere.map(({ name }) => name));
+
+  function isReachable({ name }: Route, backend: Backend): boolean {
+    if (!isEndpoint(backend)) return false;
+    const { ip, node = '' } = backend;
+    if (!remoteNodes.has(node) || dockerSubnet === undefined || !contains(dockerSubnet, ip)) return true;
+    if (nodeAddresses.has(ip)) return true;
+    warn(`Service ${name} skips its pods on node ${node}, which are on that host's Docker bridge; `
+      + 'restart them to move them to the pod network');
+    return false;
+  }
+
+  function mayRedirect(route: Route, { ip }: ExternalAddress): boolean {
+    // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
+    if (!isIpv4(ip) || route.backends.some((backend) => backend.ip === ip && backend.port === route.port)) return false;
+    return !nodeAddresses.has(ip) || !isReserved(around, route.protocol, route.port, `Service ${route.name}`);
+  }
+
+  return routes.filter(isWellFormed).map((route) => {
+    const { local, externalAddresses = [], protocol, nodePort, name } = route;
+    return {
+      ...route,
+      nodePort: isReserved(around, protocol, nodePort, `Service ${name}`) ? 0 : nodePort,
+      backends: route.backends.filter((backend) => isReachable(route, backend)),
+      externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
+      ...local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } },
+    };
+  });
+}
+
+function isWellFormed({ clusterIP, protocol, port, nodePort, affinitySeconds = 1 }: Route): boolean {
+  return isEndpoint({ ip: clusterIP, port }) && isProtocol(protocol) && (nodePort === 0 || isPort(nodePort))
+    && Number.isInteger(affinitySeconds) && affinitySeconds > 0;
+}
+
+/** The pods that have an address on the bridge. */
+export function usablePods(
+  pods: readonly NetworkPod[], addressOf: (uid: string) => string | undefined, around: Surroundings,
+): readonly AddressedPod[] {
+  function isUsable({ protocol, hostIP, hostPort, containerPort }: HostPort): boolean {
+    if (hostIP !== '' && !isIpv4(hostIP)) {
+      around.warn(`host port ${hostPort} is not served on ${JSON.stringify(hostIP)}, which is not an IPv4 address`);
+      return false;
+    }
+    return isProtocol(protocol) && isPort(hostPort) && isPort(containerPort)
+      && !isReserved(around, protocol, hostPort, 'a pod');
+  }
+  return pods.flatMap((pod) => {
+    const ip = addressOf(pod.uid);
+    return ip === undefined ? [] : [{ ...pod, ip, hostPorts: pod.hostPorts.filter(isUsable) }];
+  });
+}
+
+function isReserved({ reservedPorts, warn }: Surroundings, protocol: string, port: number, user: string): boolean {
+  if (protocol !== 'TCP' || !reservedPorts.includes(port)) return false;
+  warn(`${user} can't have port ${port} of the node, because the peer listens on it; choose another port`);
+  return true;
+}

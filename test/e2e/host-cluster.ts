@@ -1,0 +1,116 @@
+// A cluster with one peer on each test host, set up with `shoal start` and `shoal join` as a user would.
+
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import type { Pod } from '../../cluster/objects/types.ts';
+import { makeBusybox } from '../docker.ts';
+import { until } from './cluster.ts';
+import { startHosts } from './hosts.ts';
+import type { Host, HostsOptions, Namespace } from './hosts.ts';
+
+export const shoalCommand = [process.execPath, fileURLToPath(new URL('../../runtime/cli/shoal.ts', import.meta.url))];
+
+export interface HostPeer extends Host {
+  readonly kubeconfig: string;
+  /** Runs the peer, by default with `shoal start`, and waits until it serves the API. */
+  start(command?: readonly string[]): Promise<void>;
+  stop(signal?: NodeJS.Signals): Promise<void>;
+  /** Asks this host's peer. Throws if kubectl fails. */
+  kubectl(...args: readonly string[]): Promise<string>;
+  apply(...objects: readonly object[]): Promise<string>;
+  log(): string;
+}
+
+export interface HostCluster {
+  readonly peers: readonly HostPeer[];
+  readonly router: Namespace;
+  /** Counted from 1, as in their names. */
+  peer(n: number): HostPeer;
+  /** Waits until exactly `count` pods match and all are ready. They are sorted by node. */
+  readyPods(selector: string, count: number): Promise<readonly Pod[]>;
+  close(): Promise<void>;
+}
+
+export interface HostClusterOptions extends HostsOptions {
+  /** Further flags for every peer. */
+  readonly flags?: readonly string[];
+  /** The command to found the cluster with, such as that of an older release. */
+  readonly shoal?: readonly string[];
+}
+
+/** Generous, because three engines and three peers may share one busy core. */
+export const patienceMs = 120_000;
+
+/** kubectl is costly enough to slow down what it waits for. */
+const pollMs = 500;
+
+/** Every engine gets the busybox test image. */
+export async function startHostCluster(options: HostClusterOptions): Promise<HostCluster> {
+  const { flags = [], shoal = shoalCommand } = options;
+  const hosts = await startHosts(options);
+  const peers = hosts.all.map(peerOn);
+  function peer(n: number): HostPeer {
+    const found = peers[n - 1];
+    if (found === undefined) throw new Error(`there is no host ${n}`);
+    return found;
+  }
+  async function close(): Promise<void> {
+    await Promise.all(peers.map((each) => each.stop('SIGKILL')));
+    await hosts.close();
+  }
+  try {
+    const first = peer(1);
+    const images = options.docker === false ? [] : peers.map(({ docker }) => makeBusybox(docker));
+    await Promise.all([...images, first.start([...shoal, 'start', ...flags])]);
+    const token = await first.ok([...shoal, 'token', 'create', '--kubeconfig', first.kubeconfig]);
+    const joining = [...shoal, 'join', `${first.ip}:7443`, '--token', token, ...flags];
+    await Promise.all(peers.slice(1).map((each) => each.start(joining)));
+    await until('all nodes to be ready', async () =>
+      (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length, patienceMs);
+  } catch (error) {
+    printLogs(peers);
+    await close();
+    throw error;
+  }
+  return { peers, router: hosts.router, peer, close, readyPods: (...args) => readyPods(peer(1), ...args) };
+}
+
+export function printLogs(peers: readonly HostPeer[]): void {
+  for (const peer of peers) console.log(`\n── ${peer.name} ──\n${peer.log().slice(-3_000)}`);
+}
+
+function peerOn(host: Host): HostPeer {
+  const home = join(host.dir, 'shoal'), logFile = join(host.dir, 'shoal.log'), kubeconfig = join(home, 'kubeconfig');
+  const kubectl = ['kubectl', '--kubeconfig', kubeconfig, '--cache-dir', join(host.dir, 'kubectl')];
+  const log = (): string => (existsSync(logFile) ? readFileSync(logFile, 'utf8') : '');
+  let child: ChildProcess | null = null;
+  return {
+    ...host, kubeconfig, log,
+    async start(command = [...shoalCommand, 'start']) {
+      const offset = log().length;
+      child = host.spawn([...command, '--dir', home, '--name', host.name], logFile).on('exit', () => { child = null; });
+      await until(`the API of ${host.name}`, async () => child === null || log().includes('API on', offset), patienceMs);
+      if (child === null) throw new Error(`the peer on ${host.name} exited:\n${log().slice(offset)}`);
+    },
+    async stop(signal = 'SIGTERM') {
+      if (child?.kill(signal)) await once(child, 'exit');
+    },
+    kubectl: (...args) => host.ok([...kubectl, ...args]),
+    apply: (...items) => host.ok([...kubectl, 'apply', '--server-side', '--validate=false', '-f', '-'],
+      JSON.stringify({ apiVersion: 'v1', kind: 'List', items })),
+  };
+}
+
+function readyPods(peer: HostPeer, selector: string, count: number): Promise<readonly Pod[]> {
+  const isReady = ({ metadata, status }: Pod): boolean => metadata.deletionTimestamp === undefined
+    && status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+  return until(`${count} ready pods of ${selector}`, async () => {
+    const { items } = JSON.parse(await peer.kubectl('get', 'pods', '-l', selector, '-o', 'json')) as { items: Pod[] };
+    if (items.length !== count || !items.every(isReady)) return sleep(pollMs, undefined);
+    return items.sort((a, b) => (a.spec.nodeName ?? '').localeCompare(b.spec.nodeName ?? ''));
+  }, patienceMs);
+}
