@@ -6,7 +6,6 @@
 import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { availableParallelism, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { authorityIn } from '../cluster/api/access/authority.ts';
 import { versionInfo } from '../cluster/api/model/version.ts';
 import { nodeName } from '../cluster/ids.ts';
 import { networkConfigObject } from '../cluster/objects/network-config.ts';
@@ -16,20 +15,17 @@ import { createPeer } from '../actors/peer.ts';
 import type { Lifecycle, Peer } from '../actors/peer.ts';
 import type { PeerConfig } from '../actors/core/core.ts';
 import { leftReason } from '../actors/membership/departures.ts';
-import {
-  adminCertificate, authorityObject, keepAuthority, readAuthority, servingCertificate, tokenKeysObject,
-} from './authority.ts';
+import { createApi } from './api.ts';
+import { authorityObject, keepAuthority, readAuthority, readTrust, tokenKeysObject } from './authority.ts';
 import { openAudit } from './audit.ts';
-import { installedDescriptions, makeDefinitionsAhead } from './descriptions.ts';
+import { installedDescriptions } from './descriptions.ts';
 import { createLoopWatch } from './loop.ts';
 import { initialNetworkConfig, openTraffic } from './network-settings.ts';
 import { countBuffersWithHeap } from './node-flags.ts';
 import { processFigures } from './process-figures.ts';
-import { createAuthority, renewalMs } from './http/certificates.ts';
+import { createAuthority } from './http/certificates.ts';
 import type { KeyPair } from './http/certificates.ts';
-import { writeKubeconfig } from './http/kubeconfig.ts';
 import { createClients } from './http/server.ts';
-import type { Clients } from './http/server.ts';
 import { createClock } from './ports/clock.ts';
 import { openContainers } from './ports/containers.ts';
 import { passBridgeThroughNetfilter } from './ports/docker/bridge.ts';
@@ -92,8 +88,7 @@ export async function startPeer(dir: string, given: Settings,
   const config = { ...peerConfig(dir, settings, containers, authority), audit: audit?.policy ?? null };
   const recovery = origin.founds ? founded(disk.recovery, network, settings) : disk.recovery;
 
-  const ended = Promise.withResolvers<string>(), serving = Promise.withResolvers<void>();
-  const api = createApi(dir, settings, clients, log, serving);
+  const ended = Promise.withResolvers<string>();
   let caughtUp = false;
   const lifecycle = (event: Lifecycle): void => {
     if (event.type === 'durable') return become('member');
@@ -109,18 +104,23 @@ export async function startPeer(dir: string, given: Settings,
     }
   };
   const peer = createPeer(ports, config, recovery, lifecycle);
-  api.start(authority);
+  if (authority === null && settings.join === null) {
+    log(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
+  }
+  const api = createApi({ dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority) });
   events.open((event) => {
     peer.deliver(event);
-    if (caughtUp && !api.started()) api.start(authorityIn(peer.state()));
+    api.observe(caughtUp);
   });
   peer.start();
+  api.observe(caughtUp);
   return {
-    peer, id: network.peerId, serving: serving.promise, ended: ended.promise,
+    peer, id: network.peerId, serving: api.serving, ended: ended.promise,
     async close() {
       peer.retire();
       await ended.promise;
       events.shut();
+      await api.close();
       probes.close();
       await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
       clock.close();
@@ -190,52 +190,6 @@ async function originOf(dir: string, settings: Settings, { log }: DiskRecovery):
   const authority = readAuthority(dir) ?? await createAuthority(settings.name);
   keepAuthority(dir, authority);
   return { founds: true, authority };
-}
-
-/** Serves the API as soon as there is a CA to serve it under: from disk, from founding, or from the state. */
-function createApi(
-  dir: string, settings: Settings, clients: Clients, log: (line: string) => void,
-  serving: { resolve: () => void; reject: (error: unknown) => void },
-): { start(authority: KeyPair | null): void; started(): boolean } {
-  const ownHost = settings.apiHosts.includes('127.0.0.1') ? '127.0.0.1' : settings.hostIP;
-  const server = `https://${ownHost}:${settings.apiPort}`;
-  let started = false;
-  async function introduce(authority: KeyPair): Promise<void> {
-    writeKubeconfig(join(dir, 'kubeconfig'), authority.cert, await adminCertificate(authority),
-      [{ name: settings.name, server }], settings.name);
-  }
-  async function renew(authority: KeyPair): Promise<void> {
-    clients.renew(authority.cert, await servingCertificate(authority, settings));
-    await introduce(authority);
-    log('renewed the certificates of the API and of the kubeconfig');
-  }
-  async function run(authority: KeyPair): Promise<void> {
-    keepAuthority(dir, authority);
-    for (const host of settings.apiHosts) {
-      await clients.listen({
-        host, port: settings.apiPort, ca: authority.cert,
-        serving: await servingCertificate(authority, settings),
-      });
-    }
-    await introduce(authority);
-    makeDefinitionsAhead();
-    // By the clock as it is now: a machine may start in 1970.
-    let renewedMs = Date.now();
-    setInterval(() => {
-      if (Math.abs(Date.now() - renewedMs) < renewalMs) return;
-      renewedMs = Date.now();
-      renew(authority).catch((error: unknown) => log(`can't renew the certificates: ${String(error)}`));
-    }, 60_000).unref();
-    log(`API on ${server}`);
-  }
-  return {
-    start(authority) {
-      if (started || authority === null) return;
-      started = true;
-      run(authority).then(serving.resolve, serving.reject);
-    },
-    started: () => started,
-  };
 }
 
 function founded(recovery: DiskRecovery, network: { self: unknown; addresses(): readonly string[] },

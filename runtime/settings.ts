@@ -21,6 +21,8 @@ export interface Settings {
   readonly apiPort: number;
   /** Used if this peer leads a cluster that has no network settings yet. */
   readonly network?: Partial<NetworkConfig>;
+  /** Further DNS names and IP addresses for the API's certificate. */
+  readonly tlsSans?: readonly string[];
   readonly runtime: RuntimeChoice;
   /** The Docker engine that its containers ran in last, `20.10.24`: it is waited for. Null: in none. */
   readonly engine: string | null;

@@ -37,6 +37,7 @@ import { aggregationController, defaultRolesController } from './controllers/rol
 import { rootCaController } from './controllers/root-ca.ts';
 import { serviceAccountController } from './controllers/serviceaccount.ts';
 import { tokenSecretsController } from './controllers/token-secrets.ts';
+import { keyRotationController } from './controllers/key-rotation.ts';
 import { trustController } from './controllers/trust.ts';
 import { daemonSetController } from './controllers/daemonset/controller.ts';
 import { statefulSetController } from './controllers/statefulset/controller.ts';
@@ -85,6 +86,7 @@ const definitions: readonly ControllerDefinition[] = [
   tokenSecretsController,
   rootCaController,
   trustController,
+  keyRotationController,
   certificatesController,
   deploymentController,
   replicaSetController,

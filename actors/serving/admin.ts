@@ -1,6 +1,6 @@
 // What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`,
-// `/shoal/v1/recover` and `/shoal/v1/rotate-token-keys`. For the cluster's administrators (`system:masters`)
-// alone.
+// `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
+// administrators (`system:masters`) alone.
 
 import type { PeerId } from '../../cluster/ids.ts';
 import { failure } from '../../cluster/protocol/status.ts';
@@ -10,6 +10,7 @@ import type { Op } from '../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../services.ts';
 import type { Core } from '../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
+import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
 import { rotateTokenKeys } from './rotation.ts';
 import type { PeerStatus } from '../replication/status.ts';
 
@@ -82,6 +83,12 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       else respond(recover(names));
     } else if (request.path === '/shoal/v1/rotate-token-keys' && request.method === 'POST') {
       rotateTokenKeys(core, hooks.submit, respond);
+    } else if (request.path === '/shoal/v1/certificates' && request.method === 'GET') {
+      respond(describeCertificates(core));
+    } else if (request.path === '/shoal/v1/certificates/renew' && request.method === 'POST') {
+      renewCertificate(core, hooks, objectIn(request.body), respond);
+    } else if (request.path === '/shoal/v1/certificates/rotate' && request.method === 'POST') {
+      rotateCertificates(core, hooks, objectIn(request.body), respond);
     } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));
     return true;
   };

@@ -6,6 +6,7 @@
 // What always holds: a figure that nobody has is left out, never zero.
 // Source: Kubernetes Metrics Reference (names, labels and meanings).
 
+import { trustIn } from '../../cluster/api/certificates/trust.ts';
 import { versionInfo } from '../../cluster/api/model/version.ts';
 import { metricsText, single } from '../../cluster/metrics.ts';
 import type { Family, Sample } from '../../cluster/metrics.ts';
@@ -26,7 +27,7 @@ export interface MetricsSources {
 export function metricsPage(core: Core, { status, requests, runtime, workers }: MetricsSources): string {
   const { kubelet, leader } = workers();
   return metricsText([
-    buildInfo, ...requests(), ...ofState(core), ...ofLeader(leader), ...ofKubelet(core, kubelet),
+    buildInfo, ...requests(), ...ofState(core), ...ofAuthority(core), ...ofLeader(leader), ...ofKubelet(core, kubelet),
     ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
   ]);
 }
@@ -56,6 +57,14 @@ function ofState(core: Core): readonly Family[] {
     { name: 'apiserver_storage_objects', type: 'gauge', help: 'The same, as it was named before v1.34.',
       samples: counts.map((each) => ({ labels: { resource: named(each) }, value: each.value })) },
   ];
+}
+
+function ofAuthority(core: Core): readonly Family[] {
+  const trust = trustIn(core.state);
+  return trust === null ? [] : [{
+    name: 'shoal_ca_expiration_timestamp_seconds', type: 'gauge', help: "When the cluster's CA expires.",
+    samples: [{ labels: {}, value: trust.expiresAtMs / 1000 }],
+  }];
 }
 
 const samplesOf = (label: string, values: Readonly<Record<string, number>>): readonly Sample[] =>

@@ -14,4 +14,14 @@ export const certificateLimits = {
   signingRequestBytesMax: 16 * 1024,
   /** How long a certificate authority is valid: ten years. */
   authorityLifetimeMs: 3_650 * 24 * 3_600_000,
+  /** The CA is replaced this long before it expires, so that no certificate that it signs is cut short. */
+  authorityRenewalMs: 365 * 24 * 3_600_000,
+  /** `shoal status` warns this long before a certificate expires. */
+  expiryWarningMs: 30 * 24 * 3_600_000,
+  /** Timers don't follow the wall clock, so the leader looks at the CA's dates at least this often. */
+  rotationCheckMs: 600_000,
+  /** Rotations that a client can miss and still verify the server. Each adds 500 bytes to a handshake. */
+  previousAuthoritiesMax: 4,
+  /** Join tokens deleted by one log entry at the end of a rotation. */
+  tokenRevocationsMax: 512,
 } as const;

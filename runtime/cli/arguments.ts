@@ -5,6 +5,7 @@
 
 import { InvalidArgumentError as WrongCall } from 'commander';
 import { isIP, isIPv4 } from 'node:net';
+import { nameError } from '../../cluster/objects/names.ts';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
 
 /** The call is wrong, whatever the machine and the cluster are like: exit code 2. */
@@ -38,6 +39,16 @@ export function nodeAddress(text: string): string {
 export function apiHosts(text: string, before: readonly string[] = []): readonly string[] {
   if (isIP(text) === 0) throw new WrongCall('It is an IP address.');
   return [...before, text];
+}
+
+/** Adds a comma-separated list of certificate names. An empty one clears those that the peer remembers. */
+export function tlsSans(text: string, before: readonly string[] = []): readonly string[] {
+  const names = text.toLowerCase().split(',').map((name) => name.trim().replace(/\.$/, '')).filter((name) => name !== '');
+  return [...before, ...names.map((name) => {
+    const ipv6 = URL.parse(`https://[${name}]`)?.hostname.slice(1, -1);
+    if (ipv6 !== undefined || nameError(name.replace(/^\*\./, ''), 'subdomain') === null) return ipv6 ?? name;
+    throw new WrongCall(`"${name}" is not a DNS name or an IP address. Leave out the scheme and the port.`);
+  })];
 }
 
 /** Where to listen: a name may stand for another machine. */

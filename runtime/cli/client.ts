@@ -9,6 +9,8 @@ import { readYamlFile } from '../yaml-file.ts';
 
 export interface ClientFlags {
   readonly kubeconfig?: string;
+  /** A peer's directory, or that of `shoal dev`: its kubeconfig is used. */
+  readonly dir?: string;
   readonly context?: string;
   /** Instead of the context's: another peer of the same cluster. */
   readonly server?: string;
@@ -32,7 +34,7 @@ export interface Client {
 
 const timeoutMs = 30_000;
 
-interface Kubeconfig {
+export interface Kubeconfig {
   readonly 'current-context': string;
   readonly contexts: readonly { readonly name: string;
     readonly context: { readonly cluster: string; readonly user: string } }[];
@@ -43,7 +45,7 @@ interface Kubeconfig {
 }
 
 export function openClient(flags: ClientFlags): Client {
-  const path = findKubeconfig(flags.kubeconfig);
+  const path = findKubeconfig(flags);
   const config = readYamlFile(path) as unknown as Kubeconfig;
   const wanted = flags.context ?? config['current-context'];
   const context = config.contexts.find((each) => each.name === wanted);
@@ -67,6 +69,9 @@ export function openClient(flags: ClientFlags): Client {
     async json<T>(method: string, path: string, body?: unknown): Promise<T> {
       const { status, body: text } = await send(method, path, body);
       const value = JSON.parse(text) as T & { message?: string };
+      if (status === 401) {
+        throw new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
+      }
       if (status >= 400) throw new Error(value.message ?? `HTTP ${status}`);
       return value;
     },
@@ -96,13 +101,17 @@ function exchange(
   });
 }
 
-function findKubeconfig(given: string | undefined): string {
-  if (given !== undefined) return given;
+export function findKubeconfig({ kubeconfig, dir }: ClientFlags): string {
+  if (kubeconfig !== undefined) return kubeconfig;
+  if (dir !== undefined) {
+    if (existsSync(join(dir, 'kubeconfig'))) return join(dir, 'kubeconfig');
+    throw new Error(`no readable kubeconfig in ${dir}; --dir takes the directory of a member or of \`shoal dev\``);
+  }
   // Like kubectl's, it may name several. Where none is there, another cluster would be asked in its place.
   const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
   const candidates = named.length > 0 ? named : ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig')];
   const found = candidates.find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which is not there`
-    : 'no kubeconfig found; name one with --kubeconfig');
+    : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
 }

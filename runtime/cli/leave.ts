@@ -2,22 +2,31 @@
 // What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
 
 import type { PeerStatus } from '../../actors/replication/status.ts';
+import { owningPeer } from '../http/revocation.ts';
 import { agreed } from './ask.ts';
 import { openClient } from './client.ts';
 import type { ClientFlags } from './client.ts';
+import { openCredentials } from './credentials.ts';
 
 export async function leave(
   name: string | undefined, flags: ClientFlags & { readonly yes?: boolean },
 ): Promise<void> {
   const client = openClient(flags);
-  if (flags.yes !== true) {
-    const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
-    const member = status.members.find((each) => each.name === wanted);
-    if (member !== undefined && member.liveness !== 'dead') {
-      await agreed(wanted, `${wanted} will leave the cluster for good, and its pods with it. `);
+  const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
+  const member = status.members.find((each) => each.name === wanted);
+  const { certificate, managed, path } = openCredentials(flags);
+  const revokesCaller = !managed && owningPeer(certificate) === member?.id;
+  if (flags.yes !== true && member !== undefined && (member.liveness !== 'dead' || revokesCaller)) {
+    if (revokesCaller) {
+      console.log(`${path} was copied from ${wanted} and will be revoked. To keep it, run \`shoal certs renew\` first.`);
     }
+    await agreed(wanted, `${wanted} will leave the cluster for good, and its pods with it. `);
   }
   const answer = await client.json<{ message: string }>('POST', '/shoal/v1/leave',
     name === undefined ? {} : { name });
   console.log(answer.message);
+  console.error(member?.liveness === 'alive'
+    ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
+    : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
+      + 'Unless you can wipe that disk, run `shoal certs rotate` and change your Secrets.');
 }

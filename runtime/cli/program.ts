@@ -7,8 +7,10 @@ import { Command, Option } from 'commander';
 import { version } from '../version.ts';
 import { defaultDir } from '../settings.ts';
 import {
-  address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, number, peers, port, WrongCall,
+  address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, number, peers, port, tlsSans, WrongCall,
 } from './arguments.ts';
+import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
+import { addCompletion } from './completion.ts';
 import type { DevFlags } from './dev.ts';
 import { leave } from './leave.ts';
 import { recover } from './recover.ts';
@@ -43,6 +45,7 @@ function peerFlags(command: Command): Command {
     .option('--listen <host:port>', 'where other peers connect (default: 0.0.0.0:7443)', listenAddress)
     .option('--api-host <host...>', 'where the Kubernetes API listens (default: 0.0.0.0)', apiHosts)
     .option('--api-port <port>', 'its port (default: 6443)', port)
+    .option('--tls-san <name>', 'an extra DNS name or IP address for the API\'s certificate; repeatable', tlsSans)
     .option('--cpu <quantity>', 'what pods may request in all: 4, 1500m (default: all cores)', milli)
     .option('--memory <quantity>', 'what pods may request in all: 8Gi (default: all)', bytes)
     .option('--encryption-key-file <file>',
@@ -64,6 +67,7 @@ function clientFlags(command: Command): Command {
   return command
     .option('--kubeconfig <file>',
       'default: $KUBECONFIG, .shoal/kubeconfig, or that of the peer on this machine')
+    .addOption(new Option('--dir <dir>', 'use the kubeconfig in this data directory').conflicts('kubeconfig'))
     .option('--context <name>', 'which of its peers to ask');
 }
 
@@ -88,6 +92,17 @@ clientFlags(token.command('delete').description('make one void')
   .action(deleteToken);
 clientFlags(token.command('rotate-keys').description('have another key sign the tokens of ServiceAccounts'))
   .action(rotateKeys);
+
+const certs = program.command('certs').description('inspect, renew and rotate certificates and keys');
+clientFlags(certs.command('status').description('show when the CA and this kubeconfig expire'))
+  .action(showCertificates);
+clientFlags(certs.command('renew').description('give a copied kubeconfig a new certificate, valid for a year'))
+  .action(renewCertificate);
+clientFlags(certs.command('rotate').description('replace the CA and the signing keys, and revoke what they signed')
+  .addOption(new Option('--grace <duration>', 'how long old credentials keep working').argParser(duration)
+    .default(duration('2m'), '2m'))
+  .option('--no-wait', 'return without waiting for the end of the grace period'))
+  .action(rotateCertificates);
 
 clientFlags(program.command('status').description(
   'members, leader, and how many more failures the cluster survives')
@@ -120,6 +135,8 @@ program.command('sim').description('the simulator: whole clusters with faults, j
   .action(async (args: string[]) => {
     process.exitCode = await (await import('./sim.ts')).sim(args);
   });
+
+addCompletion(program);
 
 try {
   await program.parseAsync();

@@ -9,9 +9,10 @@ import { createNetworkIdentity } from '../ports/libp2p.ts';
 import { removeTable, tableName } from '../ports/nftables.ts';
 import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
 
-export async function removePods(dir: string, log: (line: string) => void): Promise<void> {
+/** Resolves to false if containers may be left. */
+export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
   const settings = readSettings(dir);
-  if (settings === null || !existsSync(join(dir, 'identity.key'))) return;
+  if (settings === null || !existsSync(join(dir, 'identity.key'))) return true;
   const owner = await createNetworkIdentity(dir);
   await removeTableOf(dir);
   const waiting = new Map<string, (event: ContainersEvent) => void>();
@@ -28,15 +29,18 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
       containers.call(op, what);
     });
   const found = await call('list', { call: 'list' });
+  let isClean = false;
   if (found.type === 'runtime-done') {
     const sandboxes = found.list?.sandboxes ?? [];
     const removed = await Promise.all(sandboxes.map(({ id }) => call(id, { call: 'remove-sandbox', id })));
+    isClean = removed.every(({ type }) => type === 'runtime-done');
     for (const event of removed) if (event.type === 'runtime-failed') log(`not removed: ${
       event.failure.message}`);
   } else if (found.type === 'runtime-failed') {
     log(`its containers can't be listed: ${found.failure.message}`);
   }
   await containers.close();
+  return isClean;
 }
 
 /** The routes of a peer that is down. */

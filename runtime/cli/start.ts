@@ -12,6 +12,7 @@ import { defaultSettings, readSettings } from '../settings.ts';
 import type { AuditSettings, RuntimeChoice, Settings } from '../settings.ts';
 import { WrongCall } from './arguments.ts';
 import { emptied } from './emptied.ts';
+import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { isOwnAddress, mustBeFree } from './free-port.ts';
 import { policySetting } from '../scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
@@ -26,6 +27,7 @@ export interface StartFlags extends NetworkFlags {
   readonly listen?: string;
   readonly apiHost?: string[];
   readonly apiPort?: number;
+  readonly tlsSan?: readonly string[];
   readonly cpu?: number;
   readonly memory?: number;
   readonly runtime?: RuntimeChoice;
@@ -62,6 +64,7 @@ function merged(flags: StartFlags, through: Settings['join']): Settings {
     listen: flags.listen ?? known.listen,
     apiHosts: flags.apiHost ?? known.apiHosts,
     apiPort: flags.apiPort ?? known.apiPort,
+    tlsSans: flags.tlsSan ?? known.tlsSans ?? [],
     cpuMilli: flags.cpu ?? known.cpuMilli,
     memoryBytes: flags.memory ?? known.memoryBytes,
     runtime: flags.runtime ?? known.runtime,
@@ -111,6 +114,8 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   // Now, while nobody waits for this peer: one that is killed would keep nothing.
   flushCompileCache();
   const log = (line: string): void => console.log(`${settings.name}: ${line}`);
+  // Its last process may have ended before it had cleaned up.
+  if (settings.membership === 'left') await cleanUpAfterLeaving(flags.dir, log);
   // Before anybody lets it in: a member that can't serve would stay behind.
   await mustBeFree(settings.listen, 'other peers', '--listen');
   for (const host of settings.apiHosts) {
@@ -132,11 +137,19 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (why !== null) log(why);
   await running.close();
   // A peer that has left, or that nobody looks after any more, leaves nothing behind.
-  if (why === leftReason || why === orphan) await removePods(flags.dir, log);
+  if (why === leftReason) await cleanUpAfterLeaving(flags.dir, log);
+  if (why === orphan) await removePods(flags.dir, log);
   log(why === null ? 'stopped; its pods go on, and it finds them when it starts again' : 'stopped');
   process.exitCode = why === null || why === leftReason ? 0 : 1;
   // Libraries may hold sockets that nobody waits for any more.
   process.exit();
+}
+
+async function cleanUpAfterLeaving(dir: string, log: (line: string) => void): Promise<void> {
+  eraseSecrets(dir);
+  log(`erased the cluster's keys and state from ${dir}`);
+  // Containers are found by the peer's identity, so it has to outlast them.
+  if (await removePods(dir, log)) eraseIdentity(dir);
 }
 
 const forever = new Promise<never>(() => undefined);

@@ -2,12 +2,14 @@
 
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/replication/status.ts';
+import { certificateWarnings } from './certs.ts';
 import { openClient } from './client.ts';
 import type { ClientFlags } from './client.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const found = await ask(flags);
   console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
+  if (flags.output === 'text') for (const warning of await certificateWarnings(flags)) console.log(pc.yellow(warning));
 }
 
 /** Asks the current peer, then the others of the kubeconfig: any peer can tell. */

@@ -1,10 +1,12 @@
 // Who is at the other end of a connection: whom a certificate names, whether some token stood for somebody,
 // and how many stood for nobody.
 
+import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { UserInfo } from '../../cluster/protocol/request.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
+import type { Revocations } from './revocation.ts';
 
 export interface Callers {
   /** By the certificate that our own CA signed; null: there is none. */
@@ -14,22 +16,37 @@ export interface Callers {
   answered(exchange: Exchange, status: number): void;
   /** Too many came on this connection that nobody may send: no more is read on it. */
   isBarred(socket: TLSSocket): boolean;
+  /** From now on a revoked certificate counts as none, also on connections that are open. */
+  revoke(revocations: Revocations): void;
+}
+
+interface Caller {
+  readonly user: UserInfo;
+  readonly certificate: X509Certificate;
+  checkedAgainst: Revocations | null;
+  isRevoked: boolean;
 }
 
 export function createCallers(): Callers {
-  const users = new WeakMap<TLSSocket, UserInfo | null>(), proven = new WeakSet<TLSSocket>();
+  const callers = new WeakMap<TLSSocket, Caller | null>(), proven = new WeakSet<TLSSocket>();
   /** Requests without a name, or with tokens that stood for nobody. */
   const failures = new WeakMap<TLSSocket, number>();
+  let revocations: Revocations | null = null;
 
-  /** It can't change while the connection lasts. */
   function userOf(socket: TLSSocket): UserInfo | null {
-    let user = users.get(socket);
-    if (user === undefined) users.set(socket, user = named(socket));
-    return user;
+    let caller = callers.get(socket);
+    if (caller === undefined) callers.set(socket, caller = named(socket));
+    if (caller === null) return null;
+    if (caller.checkedAgainst !== revocations) {
+      caller.checkedAgainst = revocations;
+      caller.isRevoked = revocations?.isCertificateRevoked(caller.certificate) === true;
+    }
+    return caller.isRevoked ? null : caller.user;
   }
 
   return {
     userOf,
+    revoke(latest) { revocations = latest; },
     isKnown: (socket) => userOf(socket) !== null || proven.has(socket),
     answered(exchange, status) {
       const { socket, headers } = exchange;
@@ -48,13 +65,15 @@ export function createCallers(): Callers {
   };
 }
 
-function named(socket: TLSSocket): UserInfo | null {
+function named(socket: TLSSocket): Caller | null {
   if (!socket.authorized) return null;
-  const { subject, fingerprint256 = '' } = socket.getPeerCertificate() as Partial<PeerCertificate>;
+  const { subject, raw, fingerprint256 = '' } = socket.getPeerCertificate() as Partial<PeerCertificate>;
   const groups = subject?.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
   const name = Array.isArray(subject?.CN) ? subject.CN.at(-1) : subject?.CN;
   // Source: apiserver authentication/request/x509, CommonNameUserConversion.
   const id = `X509SHA256=${fingerprint256.replaceAll(':', '').toLowerCase()}`;
   const extra = { 'authentication.kubernetes.io/credential-id': [id] };
-  return name ? { name, groups: [...groups, 'system:authenticated'], extra } : null;
+  if (!name || raw === undefined) return null;
+  const user = { name, groups: [...groups, 'system:authenticated'], extra };
+  return { user, certificate: new X509Certificate(raw), checkedAgainst: null, isRevoked: false };
 }

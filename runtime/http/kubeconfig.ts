@@ -1,8 +1,8 @@
 // The kubeconfig that Shoal writes: one cluster and one context per peer, one user with a client certificate,
 // so that every Kubernetes client can talk to any peer.
 
-import { writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
+import { replaceFile } from '../ports/disk/replace-file.ts';
 import type { KeyPair } from './certificates.ts';
 
 export interface KubeconfigPeer { readonly name: string; readonly server: string }
@@ -23,5 +23,5 @@ export function writeKubeconfig(
     }],
     contexts: peers.map(({ name }) => ({ name, context: { cluster: name, user: 'admin' } })),
   };
-  writeFileSync(path, stringify(config), { mode: 0o600 });
+  replaceFile(path, stringify(config));
 }

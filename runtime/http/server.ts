@@ -21,6 +21,7 @@ import { createBodies } from './bodies.ts';
 import { createCallers } from './callers.ts';
 import { http1Exchange, http2Exchange } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
+import type { Revocations } from './revocation.ts';
 import { createStreamClients } from './streams/clients.ts';
 import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
@@ -38,6 +39,8 @@ export interface Clients extends ClientsPort {
   listen(options: ServerOptions): Promise<void>;
   /** Shows new clients this certificate. */
   renew(ca: string, serving: KeyPair): void;
+  /** Refuses revoked credentials from now on, and breaks off the watches and streams that were opened with them. */
+  revoke(revocations: Revocations): void;
   close(): Promise<void>;
 }
 
@@ -51,6 +54,8 @@ const wantedHeaders = [
 
 export function createClients(deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs): Clients {
   const open = new Map<RequestId, Exchange>();
+  /** The bearer token of a request, or null if it was authenticated by a certificate. */
+  const credentials = new WeakMap<Exchange, string | null>();
   const answers = createAnswers((id) => closed(id), destroy);
   const streams = createStreamClients(deliver);
   const callers = createCallers(), bodies = createBodies(), idle = createIdleConnections(idleMs);
@@ -74,6 +79,9 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
     const who = { user: known ?? anonymous, ...token === null ? {} : { token } };
     bodies.read(exchange, callers.isKnown(exchange.socket), (body, error) => {
       if (error !== null) return exchange.answer(error);
+      // The certificate may have been revoked while the body was arriving.
+      if (known !== null && callers.userOf(exchange.socket) === null) return exchange.destroy();
+      if (known !== null || token !== null) credentials.set(exchange, token);
       const id = requestId(String((count += 1)));
       open.set(id, exchange);
       exchange.onClose(() => closed(id));
@@ -175,6 +183,14 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
     },
     renew(ca, { cert, key }) {
       for (const server of servers) server.setSecureContext({ ca, cert, key, minVersion: 'TLSv1.2' });
+    },
+    revoke(revocations) {
+      callers.revoke(revocations);
+      for (const [id, exchange] of open) {
+        const token = credentials.get(exchange);
+        if (token === undefined) continue;
+        if (token === null ? callers.userOf(exchange.socket) === null : revocations.isTokenRevoked(token)) destroy(id);
+      }
     },
     async close() {
       const closed = servers.map((server) => new Promise<void>((done) => server.close(() => done())));

@@ -120,7 +120,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       await Promise.all(peers.map((peer) => peer.stop().catch(() => peer.kill())));
       const ids = [];
       for (const peer of peers) {
-        ids.push(await createNetworkIdentity(peer.dir));
+        // A peer that has left has erased its identity.
+        ids.push(peer.id() || await createNetworkIdentity(peer.dir));
         await removePods(peer.dir, (line) => console.log(`${peer.name}: ${line}`));
       }
       const left = await leftovers(dir, ids);
@@ -244,7 +245,7 @@ function createPeerProcess(dir: string, name: string, hostIP: string, listen: st
       started.on('exit', () => clearTimeout(timer));
       started.on('message', () => clearTimeout(timer));
     });
-    api ??= connectClient(kubeconfig);
+    api = connectClient(kubeconfig);
     id = await createNetworkIdentity(dir);
   }
   function end(signal: 'SIGTERM' | 'SIGKILL', ms: number): Promise<void> {

@@ -3,6 +3,7 @@
 // What always holds: what somebody deletes or changes of it comes back.
 
 import { authorityIn, authorityKey } from '../../../cluster/api/access/authority.ts';
+import { caBundle } from '../../../cluster/api/certificates/trust.ts';
 import { createOp, keyOf, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, Namespace } from '../../../cluster/objects/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
@@ -41,7 +42,7 @@ export function publish(state: State, key: string, context: ReconcileContext): R
   const namespace = get<Namespace>(state, key as ObjectKey), authority = authorityIn(state);
   if (authority === null || namespace === null) return nothing;
   if (namespace.metadata.deletionTimestamp !== undefined) return nothing;
-  const { name } = namespace.metadata, data = { 'ca.crt': authority.cert };
+  const { name } = namespace.metadata, data = { 'ca.crt': caBundle(state) };
   const stored = get<ConfigMap>(state, objectKey(resources.configMaps, name, mapName));
   if (stored === null) {
     const annotations = { [descriptionAnnotation]: description };

@@ -1,13 +1,15 @@
 // Secrets of type kubernetes.io/service-account-token get what they ask for: a token of the account that
 // their annotation names, without an end, and the CA. They go with the account.
 // Source: Kubernetes, pkg/controller/serviceaccount/tokens_controller.go (syncSecret).
-// What always holds: a token that is there stays as it is, as long as its key is one of the cluster's.
+// What always holds: a token that is there stays as it is, as long as its key is one of the cluster's and is
+// not being rotated out.
 
 import { legacyClaims, legacyIssuer, accountUserName } from '../../../cluster/api/access/authenticate.ts';
 import { authorityIn, authorityKey } from '../../../cluster/api/access/authority.ts';
 import { parseToken, signToken } from '../../../cluster/api/access/jwt.ts';
 import { keyRingOf, tokenKeysKey } from '../../../cluster/api/access/keys.ts';
 import type { KeyRing } from '../../../cluster/api/access/keys.ts';
+import { caBundle, rotationIn } from '../../../cluster/api/certificates/trust.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { decodeBase64Text, encodeBase64 } from '../../../cluster/api/resources/base64.ts';
@@ -58,9 +60,10 @@ export function fill(state: State, key: string, { nowWallMs }: ReconcileContext)
   const ring = keyRingOf(state), authority = authorityIn(state);
   if (ring === null) return nothing;
   const data: Record<string, string> = { ...secret.data };
-  if (authority !== null) data['ca.crt'] = encodeBase64(authority.cert);
+  if (authority !== null) data['ca.crt'] = encodeBase64(caBundle(state));
   data['namespace'] ||= encodeBase64(namespace);
-  if (!isSigned(data['token'], ring)) data['token'] = encodeBase64(tokenFor(secret, account, ring));
+  const retiring = rotationIn(state)?.previousTokenKeys ?? [];
+  if (!isSigned(data['token'], ring, retiring)) data['token'] = encodeBase64(tokenFor(secret, account, ring));
   const { name, uid } = account.metadata;
   const metadata = {
     ...secret.metadata, annotations: { ...annotations, [nameAnnotation]: name, [uidAnnotation]: uid },
@@ -70,10 +73,10 @@ export function fill(state: State, key: string, { nowWallMs }: ReconcileContext)
 }
 
 /** By a key of the cluster, as its header says; what else is there was put there by somebody, and stays. */
-function isSigned(data: string | undefined, { publicKeys }: KeyRing<unknown>): boolean {
+function isSigned(data: string | undefined, { publicKeys }: KeyRing<unknown>, retiring: readonly string[]): boolean {
   if (data === undefined || data === '') return false;
   const parsed = parseToken(decodeBase64Text(data) ?? '');
-  return parsed === null || parsed.kid === '' || publicKeys.has(parsed.kid);
+  return parsed === null || parsed.kid === '' || (publicKeys.has(parsed.kid) && !retiring.includes(parsed.kid));
 }
 
 function tokenFor({ metadata: secret }: Secret, { metadata }: KubeObject, ring: KeyRing<unknown>): string {

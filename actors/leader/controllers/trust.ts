@@ -7,6 +7,7 @@ import { authorityIn, authorityKey, peerSecrets } from '../../../cluster/api/acc
 import {
   newTrust, renewalMsOf, trustData, trustFields, trustHome, trustMapName, trustSecretKey, trustSecretName,
 } from '../../../cluster/api/aggregation/trust.ts';
+import { caBundle, joinPem, rotationIn } from '../../../cluster/api/certificates/trust.ts';
 import { createOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, KubeObject, Secret } from '../../../cluster/objects/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
@@ -46,7 +47,9 @@ function publish(state: State, _: string, context: ReconcileContext): Reconcilia
     const secret = { apiVersion: 'v1', kind: 'Secret', type: 'Opaque', data: data.encoded };
     ops.push(written(state, peerSecrets, '', trustSecretName, secret as Partial<Secret>, context));
   }
-  const data = trustData(fields, authority), map = get<ConfigMap>(state, mapKey);
+  const next = rotationIn(state)?.frontProxy.cert;
+  if (next !== undefined) fields = { ...fields, 'ca.crt': joinPem([fields['ca.crt'] ?? '', next]) };
+  const data = trustData(fields, { ...authority, cert: caBundle(state) }), map = get<ConfigMap>(state, mapKey);
   if (map === null || !sameContent(map.data ?? {}, data)) {
     ops.push(written(state, resources.configMaps, trustHome, trustMapName,
       { apiVersion: 'v1', kind: 'ConfigMap', data } as Partial<ConfigMap>, context));

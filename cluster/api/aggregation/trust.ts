@@ -62,7 +62,7 @@ export function renewalMsOf(state: State): number | null {
  * of a new one. `encoded`: as its data.
  */
 export function newTrust(
-  state: State, draw: () => string, nowWallMs: number,
+  state: State, draw: () => string, nowWallMs: number, replacement?: Authority,
 ): { readonly fields: TrustFields; readonly encoded: TrustFields } {
   const { 'ca.crt': cert = '', 'ca.key': key = '' } = trustFields(state), pair = newKeyPair(draw);
   const sign = (authority: Authority): ReturnType<typeof issueCertificate> => issueCertificate(authority, {
@@ -73,7 +73,7 @@ export function newTrust(
     usages: ['digital signature', 'client auth'], seconds: limits.certificateSecondsMax, nowWallMs,
     chance: `${draw()}/${draw()}`,
   });
-  let authority: Authority = { cert, key }, signed = sign(authority);
+  let authority: Authority = replacement ?? { cert, key }, signed = sign(authority);
   if (typeof signed === 'string') {
     authority = newAuthority('shoal-front-proxy-ca', draw, nowWallMs);
     signed = sign(authority);

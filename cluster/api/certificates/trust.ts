@@ -1,0 +1,63 @@
+// What the cluster trusts: its CA and, during a rotation, the keys that are being replaced.
+
+import type { Secret } from '../../objects/types.ts';
+import { get } from '../../state/query.ts';
+import type { State } from '../../state/state.ts';
+import { authorityIn, authorityKey } from '../access/authority.ts';
+import type { Authority } from '../access/authority.ts';
+import { readCertificate } from './x509.ts';
+
+/** The object at `authorityKey`. Its `data` holds the CA that signs. */
+export interface StoredAuthority extends Secret {
+  readonly crossSigned?: readonly string[];
+  readonly rotation?: Rotation;
+}
+
+export interface Rotation {
+  /** RFC 3339. */
+  readonly endsAt: string;
+  /** Certificates of the CAs, and IDs of the token keys, that are trusted until then. */
+  readonly previous: readonly string[];
+  readonly previousTokenKeys: readonly string[];
+  /** The next CA of the aggregation layer. Aggregated APIs learn it now, and peers switch to it at the end. */
+  readonly frontProxy: Authority;
+}
+
+export interface Trust {
+  readonly authority: Authority;
+  /** Certificates of replaced CAs whose client certificates are still accepted. */
+  readonly previous: readonly string[];
+  /**
+   * Each CA as signed by its predecessor, newest first. Servers send these along, because many clients load their
+   * CA file only once.
+   */
+  readonly crossSigned: readonly string[];
+}
+
+export const storedAuthority = (state: State): StoredAuthority | null => get<StoredAuthority>(state, authorityKey);
+
+export const rotationIn = (state: State): Rotation | null => storedAuthority(state)?.rotation ?? null;
+
+const decoded = new WeakMap<StoredAuthority, Trust & { readonly expiresAtMs: number }>();
+
+/** Returns the same value until the stored object changes. Null while the state has no readable CA. */
+export function trustIn(state: State): (Trust & { readonly expiresAtMs: number }) | null {
+  const stored = storedAuthority(state);
+  if (stored === null) return null;
+  if (!decoded.has(stored)) {
+    const authority = authorityIn(state), expiresAtMs = readCertificate(authority?.cert ?? '')?.notAfter;
+    if (authority === null || expiresAtMs === undefined) return null;
+    const { rotation, crossSigned = [] } = stored;
+    decoded.set(stored, { authority, previous: rotation?.previous ?? [], crossSigned, expiresAtMs });
+  }
+  return decoded.get(stored) ?? null;
+}
+
+/** The contents of a `ca.crt`. */
+export function caBundle(state: State): string {
+  return joinPem([authorityIn(state)?.cert ?? '', ...rotationIn(state)?.previous ?? []]);
+}
+
+export function joinPem(certificates: readonly string[]): string {
+  return certificates.reduce((all, next) => (all === '' ? next : `${all.trimEnd()}\n${next}`), '');
+}
