@@ -1,12 +1,12 @@
-// What the kinds and their fields are for, in Kubernetes' own words, as the types of the installed client
-// library (`@kubernetes/client-node`) tell it: `kubectl explain` shows it. A file is read when its definition
-// is asked for, which is when an OpenAPI document is made, and nothing of it is kept: documents are.
+// The descriptions of kinds and fields that `kubectl explain` shows. They come from the type declarations of
+// `@kubernetes/client-node`, a development dependency: a checkout reads them there, and the build extracts them
+// into descriptions.json for the package.
 //
-// What always holds: whatever is not there, or not as expected, is left out; nothing throws.
+// What always holds: whatever is not there, or not as expected, is left out.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { makeAhead } from '../cluster/api/discovery/openapi/definitions.ts';
 import type { Description, Descriptions } from '../cluster/protocol/request.ts';
 
@@ -14,18 +14,42 @@ const library = '@kubernetes/client-node';
 
 let found: Descriptions | null | undefined;
 
-/** Null where the library is not installed. */
+/** Null if there is neither the extracted file nor the library. */
 export const installedDescriptions = (): Descriptions | null => found ??= find();
 
+interface Extract {
+  readonly edition: string;
+  /** By the library's name for a type. */
+  readonly models: Readonly<Record<string, Description>>;
+}
+
 function find(): Descriptions | null {
+  const extracted = new URL('./descriptions.json', import.meta.url);
   try {
-    const entry = createRequire(import.meta.url).resolve(library), dist = dirname(entry);
-    const manifest = JSON.parse(readFileSync(join(dist, '..', 'package.json'), 'utf8')) as unknown;
-    const { version } = manifest as { version: string };
-    return { edition: `${library} ${version}`, of: (name) => describe(join(dist, 'gen', 'models'), name) };
+    if (existsSync(extracted)) {
+      const { edition, models } = JSON.parse(readFileSync(extracted, 'utf8')) as Extract;
+      return { edition, of: (name) => describe(name, (model) => models[model] ?? null) };
+    }
+    const { edition, folder } = findLibrary();
+    return { edition, of: (name) => describe(name, (model) => readModel(folder, model)) };
   } catch {
     return null;
   }
+}
+
+/** For the build. Throws if the library is not installed. */
+export function extractDescriptions(): Extract {
+  const { edition, folder } = findLibrary(), models: Record<string, Description> = {};
+  for (const file of readdirSync(folder).filter((name) => name.endsWith('.d.ts')).sort()) {
+    models[basename(file, '.d.ts')] = parse(readFileSync(join(folder, file), 'utf8'));
+  }
+  return { edition, models };
+}
+
+function findLibrary(): { readonly edition: string; readonly folder: string } {
+  const dist = dirname(createRequire(import.meta.url).resolve(library));
+  const { version } = JSON.parse(readFileSync(join(dist, '..', 'package.json'), 'utf8')) as { version: string };
+  return { edition: `${library} ${version}`, folder: join(dist, 'gen', 'models') };
 }
 
 /** Makes what OpenAPI documents are made of, one definition at a time; stops by itself. */
@@ -39,18 +63,19 @@ export function makeDefinitionsAhead(): void {
   timer.unref();
 }
 
-function describe(folder: string, definition: string): Description | null {
+function describe(definition: string, read: (model: string) => Description | null): Description | null {
   const [type = '', version = '', group = ''] = definition.split('.').reverse();
   const versioned = `${capital(version)}${type}`;
   // Where two groups have a type of one name, the library puts the group before the version.
-  for (const model of [`${capital(group)}${versioned}`, versioned]) {
-    try {
-      return parse(readFileSync(join(folder, `${model}.d.ts`), 'utf8'));
-    } catch {
-      // There is no such file; the next name, or nothing.
-    }
+  return read(`${capital(group)}${versioned}`) ?? read(versioned);
+}
+
+function readModel(folder: string, model: string): Description | null {
+  try {
+    return parse(readFileSync(join(folder, `${model}.d.ts`), 'utf8'));
+  } catch {
+    return null;
   }
-  return null;
 }
 
 const capital = (word: string): string => `${word.charAt(0).toUpperCase()}${word.slice(1)}`;

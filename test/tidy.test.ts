@@ -25,7 +25,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   sim: ['cluster', 'actors', 'sdk', 'sim'],
   test: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'],
   bench: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench'],
-  tools: ['cluster', 'tools'],
+  tools: ['cluster', 'runtime', 'tools'],
 };
 
 /** Packages without a door to the world, by folder of the core. */

@@ -106,8 +106,9 @@ on('after the rotation nothing from the copy is accepted', async (cluster) => {
     await peer.kubectlOk('get', 'secrets');
   }
 
+  const flags = await cluster.flags('newcomer');
   const [joined, restarted] = await Promise.all([
-    shoalCommand('join', first.listen, '--token', copied.joinToken, ...await cluster.flags('newcomer')),
+    shoalCommand('join', first.listen, '--token', copied.joinToken, ...flags),
     shoalCommand('start', '--dir', copied.dir),
   ]);
   assert.is(joined.code, 1);

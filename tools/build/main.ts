@@ -1,0 +1,18 @@
+// `npm run build`: compiles the package into dist/. npm also runs it, as `prepare`, before it packs a tarball and
+// when it installs from a git URL.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { extractDescriptions } from '../../runtime/descriptions.ts';
+import { writeMovedModules } from './moved-modules.ts';
+
+process.chdir(join(import.meta.dirname, '..', '..'));
+
+rmSync('dist', { recursive: true, force: true });
+for (const project of ['tsconfig.build.json', ...globSync('sim/**/tsconfig.build.json')]) {
+  execFileSync(join('node_modules', '.bin', 'tsc'), ['-p', project, '--noCheck'], { stdio: 'inherit' });
+}
+for (const asset of globSync('{runtime,sim}/**/*.css')) cpSync(asset, join('dist', asset));
+writeFileSync(join('dist', 'runtime', 'descriptions.json'), JSON.stringify(extractDescriptions()));
+writeMovedModules('dist');
