@@ -7,6 +7,7 @@ import { builtinImages } from './image/archive.ts';
 import { createProcessRuntime } from './process.ts';
 import type { Traffic } from './traffic.ts';
 import { installTiny } from './image/install.ts';
+import type { EngineFiles } from './volumes/node-storage.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -27,6 +28,7 @@ export type Containers = ContainersPort & {
   readonly version: string;
   /** Null: none is used. */
   readonly engine: string | null;
+  readonly files?: EngineFiles;
   close(): Promise<void>;
 };
 

@@ -5,28 +5,32 @@
 // the engine's events are a hint that makes us look (inspect), never the truth themselves.
 
 import Dockerode from 'dockerode';
-import type { Readable } from 'node:stream';
 import type {
   ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
 } from '../../cluster/ports.ts';
-import { builtinImages, imageArchive, sandboxImage } from './image/archive.ts';
-import type { BuiltinImage } from './image/archive.ts';
+import { sandboxImage } from './image/archive.ts';
+import { withApiVersion } from './docker/api-version.ts';
+import { engineFiles } from './docker/engine-files.ts';
 import {
   containerName, failureOf, label, messageOf, podLabels, sandboxFact, statusOf,
 } from './docker/facts.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
+import { imageId, load, pull } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
 import type { DockerLog } from './docker/logs.ts';
 import { ConfigProblem, confinement } from './docker/confinement.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
+import { bindMount } from './docker/mounts.ts';
+import { openFileLimits } from './docker/open-files.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from './docker/reach.ts';
 import { observeSandbox, startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
+import type { EngineFiles } from './volumes/node-storage.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -44,7 +48,7 @@ export interface DockerOptions {
   readonly deliver: (event: ContainersEvent) => void;
 }
 
-export interface DockerRuntime extends ContainersPort { close(): Promise<void> }
+export interface DockerRuntime extends ContainersPort { readonly files: EngineFiles; close(): Promise<void> }
 
 type Done = Omit<Extract<ContainersEvent, { type: 'runtime-done' }>, 'type' | 'op'>;
 
@@ -66,7 +70,7 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 }
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
-  const docker = engine(options.socketPath), messages = openMessages(docker, options.dir);
+  const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
   const { owner, hostIP, network = null } = options, machine: Machine = { docker, owner, hostIP, messages, network };
   const logs = new Map<string, DockerLog>();
   const watch = watchEngine(machine, options.deliver);
@@ -81,6 +85,7 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   };
   return {
     name: 'docker',
+    files: engineFiles(docker),
     call: carry,
     openLog(stream, container, logOptions, credit) {
       logs.set(stream, openDockerLog(docker.getContainer(container), logOptions, credit,
@@ -125,7 +130,7 @@ interface Machine {
 async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
   const { docker } = machine;
   switch (call.call) {
-    case 'pull': return { value: await pull(docker, call.image) };
+    case 'pull': return { value: await pull(docker, call.image, call.credentials) };
     case 'image': return { value: await imageId(docker, call.image) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
@@ -137,42 +142,6 @@ async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
     case 'list': return list(machine);
     case 'usage': return { value: '', usage: await dockerUsage(docker, machine.owner) };
   }
-}
-
-// ── images ───────────────────────────────────────────────────────────────────────────────────────────────
-
-async function imageId(docker: Dockerode, image: string): Promise<string> {
-  try {
-    return (await docker.getImage(image).inspect()).Id;
-  } catch (error) {
-    if (statusOf(error) === 404) return '';
-    throw error;
-  }
-}
-
-/** Pulls, or loads what Shoal brings along; the id of the image that is then here. */
-async function pull(docker: Dockerode, image: string): Promise<string> {
-  const builtin = builtinImages.find((each) => each.name === image);
-  if (builtin !== undefined) return load(docker, builtin);
-  // Without a tag, Docker would pull every tag there is.
-  const reference = /[:@][^/]+$/.test(image) ? image : `${image}:latest`;
-  const progress = await docker.pull(reference) as Readable;
-  await new Promise<void>((done, fail) => {
-    docker.modem.followProgress(progress, (error: Error | null) => error === null ? done() : fail(error));
-  });
-  return imageId(docker, image);
-}
-
-async function load(docker: Dockerode, image: BuiltinImage): Promise<string> {
-  const { Arch: arch } = await docker.version();
-  const { archive, id } = await imageArchive(image, arch);
-  if (await imageId(docker, image.name) === id) return id;
-  const { Readable: Source } = await import('node:stream');
-  const progress = await docker.loadImage(Source.from([archive])) as Readable;
-  await new Promise<void>((done, fail) => {
-    docker.modem.followProgress(progress, (error: Error | null) => error === null ? done() : fail(error));
-  });
-  return imageId(docker, image.name);
 }
 
 // ── sandboxes and containers ─────────────────────────────────────────────────────────────────────────────
@@ -195,6 +164,7 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
     ...spec.workingDir === '' ? {} : { WorkingDir: spec.workingDir },
     ...user === '' ? {} : { User: user },
     Env: spec.env.map(({ name, value }) => `${name}=${value}`),
+    Healthcheck: { Test: ['NONE'] },
     OpenStdin: spec.stdin, StdinOnce: spec.stdin && spec.stdinOnce === true, Tty: spec.tty,
     Labels: {
       ...podLabels(owner, 'container', spec.pod, spec.attempt),
@@ -206,7 +176,8 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
       ...spec.hostPID === true ? { PidMode: 'host' } : {},
       ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
       ...confined,
-      Mounts: mount === null ? [] : [mount],
+      Mounts: [...(spec.mounts ?? []).map(bindMount), ...mount === null ? [] : [mount]],
+      Ulimits: openFileLimits(),
       CpuShares: Math.max(2, Math.floor((spec.cpuRequestMilli * 1024) / 1000)),
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },

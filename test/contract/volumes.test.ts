@@ -48,7 +48,7 @@ volumesContract(test, 'simulated', () => {
 });
 
 const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
-if (!mayMount) console.log('skipping the tests of mounts and ownership: they need root');
+if (!mayMount) console.log('SKIP mounts and ownership: they need root');
 const rootTest = mayMount ? test : test.skip;
 
 test('a reader sees all of one version or all of the next', async () => {

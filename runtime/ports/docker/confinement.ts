@@ -36,10 +36,11 @@ async function userOf(docker: Dockerode, spec: ContainerSpec): Promise<string> {
   const { Config: { User: ofImage = '' } } = await docker.getImage(spec.image).inspect();
   const [name = ''] = ofImage.split(':');
   if (nonRoot === true) {
-    if (name === '' || name === '0') {
+    if (/^[+-]?0*$/.test(name)) {
       throw problem(spec, 'container has runAsNonRoot and image will run as root');
     }
-    if (!/^\d+$/.test(name)) {
+    // Larger ids wrap around in some runtimes, and can end up as 0.
+    if (!/^\d+$/.test(name) || Number(name) >= 2 ** 31) {
       throw problem(spec, `container has runAsNonRoot and image has non-numeric user (${
         name}), cannot verify user is non-root`);
     }

@@ -34,9 +34,9 @@ export function tinyBytes(arch: string): Buffer {
   return Buffer.from(text, 'base64');
 }
 
-/** An archive in the format of `docker save`, and the id that the image will have. */
+/** An archive in the format of `docker save`, the image's id in the classic store, and its layer's digest. */
 export async function imageArchive(image: BuiltinImage,
-  arch: string): Promise<{ archive: Buffer; id: string }> {
+  arch: string): Promise<{ archive: Buffer; id: string; layer: string }> {
   const layer = await tar([{ name: 'tiny', data: tinyBytes(arch), mode: 0o755 }]);
   const config = Buffer.from(JSON.stringify({
     architecture: arch, os: 'linux', created: '1970-01-01T00:00:00Z',
@@ -51,7 +51,7 @@ export async function imageArchive(image: BuiltinImage,
     { name: 'layer/layer.tar', data: layer, mode: 0o644 },
     { name: 'manifest.json', data: Buffer.from(JSON.stringify(manifest)), mode: 0o644 },
   ]);
-  return { archive, id: `sha256:${digest}` };
+  return { archive, id: `sha256:${digest}`, layer: `sha256:${sha256(layer)}` };
 }
 
 function sha256(data: Buffer): string { return createHash('sha256').update(data).digest('hex'); }

@@ -1,0 +1,60 @@
+// The peer's files as the Docker engine sees them. Both operations use a container that is never started.
+
+import { mkdtemp, rmdir, unlink } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import type Dockerode from 'dockerode';
+import { pack } from 'tar-stream';
+import { sandboxImage } from '../image/archive.ts';
+import type { EngineFiles } from '../volumes/node-storage.ts';
+import { messageOf, statusOf } from './facts.ts';
+import { load } from './images.ts';
+import { bindMount } from './mounts.ts';
+
+const target = '/mnt';
+
+export function engineFiles(docker: Dockerode): EngineFiles {
+  async function withMount(source: string, use: (container: Dockerode.Container) => Promise<unknown>): Promise<void> {
+    await load(docker, sandboxImage);
+    const container = await docker.createContainer({
+      Image: sandboxImage.name,
+      HostConfig: { NetworkMode: 'none', Mounts: [bindMount({ source, target, readOnly: false })] },
+    });
+    await use(container).finally(() => container.remove({ force: true }));
+  }
+
+  return {
+    async sees(path) {
+      try {
+        await withMount(path, async () => {});
+        return true;
+      } catch (error) {
+        // An engine that refuses a mount names its source.
+        if (statusOf(error) !== 0 && messageOf(error).includes(basename(path))) return false;
+        throw error;
+      }
+    },
+    async erase(path) {
+      // Copying a file over a directory makes the engine delete the directory first.
+      const archive = pack();
+      archive.entry({ name: basename(path) }, '');
+      archive.finalize();
+      const bytes = await buffer(archive);
+      await withMount(dirname(path), (container) => container.putArchive(bytes, { path: target }));
+      await unlink(path);
+    },
+  };
+}
+
+/** Rejects if no container could start, because the engine can't mount what the peer writes to `dir`. */
+export async function requireSharedFiles(engine: EngineFiles, dir: string): Promise<void> {
+  const path = resolve(dir);
+  const probe = await mkdtemp(join(path, '.probe'));
+  // An engine that is down makes the node NotReady. It must not keep the peer from voting.
+  const shared = await engine.sees(probe).catch(() => true).finally(() => rmdir(probe));
+  if (shared) return;
+  throw new Error(`the Docker engine can't see ${path}, which holds the files that pods mount. `
+    + 'If DOCKER_HOST names another host, run the peer on that host. '
+    + `If the peer runs in a container, add --volume ${path}:${path}:rshared. `
+    + 'If the engine runs in a virtual machine, share this directory with it');
+}

@@ -1,0 +1,90 @@
+// Pulls images from registries, and loads the ones that Shoal brings along.
+
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
+import type Dockerode from 'dockerode';
+import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import { builtinImages, imageArchive } from '../image/archive.ts';
+import type { BuiltinImage } from '../image/archive.ts';
+import { messageOf, statusOf } from './facts.ts';
+import { hostCredentials, serverAddress } from './host-credentials.ts';
+
+/** Empty if the engine doesn't have the image. */
+export const imageId = async (docker: Dockerode, image: string): Promise<string> =>
+  (await inspect(docker, image))?.Id ?? '';
+
+/** Tries the pod's credentials, then the host's, then none. Returns the image's id. */
+export async function pull(docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = []): Promise<string> {
+  const builtin = builtinImages.find(({ name }) => name === image);
+  if (builtin !== undefined) return load(docker, builtin);
+  const errors: unknown[] = [];
+  async function pullsWithAny(credentials: readonly (RegistryCredential | null)[]): Promise<boolean> {
+    for (const credential of credentials) {
+      try {
+        await pullAs(docker, image, credential);
+        return true;
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    return false;
+  }
+  if (!await pullsWithAny(ofPod)) {
+    const host = await hostCredentials(image);
+    if (!await pullsWithAny([...host.credentials, null])) {
+      const messages = new Set([...errors.map(messageOf), ...host.problems]);
+      throw Object.assign(new Error([...messages].join('; ')), { statusCode: statusOf(errors[0]) });
+    }
+  }
+  return arrivedImageId(docker, image);
+}
+
+export async function load(docker: Dockerode, image: BuiltinImage): Promise<string> {
+  const { archive, layer } = await imageArchive(image, (await docker.version()).Arch);
+  const found = await inspect(docker, image.name);
+  // Compare contents, because an image's id depends on the engine's image store.
+  const contents = [found?.RootFS.Layers, found?.Config.Entrypoint, found?.Config.Cmd];
+  if (found !== null && isDeepStrictEqual(contents, [[layer], image.entrypoint, image.command])) return found.Id;
+  await followProgress(await docker.loadImage(Readable.from([archive])) as Readable);
+  return arrivedImageId(docker, image.name);
+}
+
+async function pullAs(docker: Dockerode, image: string, credential: RegistryCredential | null): Promise<void> {
+  // Without a tag, Docker would pull every tag there is.
+  const reference = /[:@][^/]+$/.test(image) ? image : `${image}:latest`;
+  const authconfig = credential && {
+    username: credential.username, password: credential.password, identitytoken: credential.identityToken,
+    serveraddress: serverAddress(image),
+  };
+  await followProgress(await docker.pull(reference, authconfig === null ? {} : { authconfig }) as Readable);
+}
+
+/** The engine answers 200 as soon as it starts, and reports a later failure as a line of the body. */
+async function followProgress(progress: Readable): Promise<void> {
+  try {
+    for await (const line of createInterface({ input: progress, crlfDelay: Infinity })) {
+      if (!line.startsWith('{')) continue;
+      const { error, errorDetail } = JSON.parse(line) as { error?: string; errorDetail?: { message?: string } };
+      const message = errorDetail?.message || error;
+      if (message) throw Object.assign(new Error(message), { statusCode: 500 });
+    }
+  } finally {
+    progress.destroy();
+  }
+}
+
+async function arrivedImageId(docker: Dockerode, image: string): Promise<string> {
+  const id = await imageId(docker, image);
+  if (id === '') throw new Error(`Docker reported no error, but does not have image "${image}"`);
+  return id;
+}
+
+async function inspect(docker: Dockerode, image: string): Promise<Dockerode.ImageInspectInfo | null> {
+  try {
+    return await docker.getImage(image).inspect();
+  } catch (error) {
+    if (statusOf(error) === 404) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,47 @@
+// Containers see their mounts alike in Docker and in the process runtime.
+
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { needingDocker } from '../docker.ts';
+import { withRuntime } from './runtime-client.ts';
+
+const mayUnshare = spawnSync('unshare', [...process.getuid() === 0 ? [] : ['--map-root-user'], '--mount', 'true']).status === 0;
+if (!mayUnshare) console.log('SKIP mounts of processes: this user may not create a mount namespace');
+
+for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['docker', await needingDocker(test)]]) {
+  register(`${kind}: a container and an exec in it see nested, single-file and read-only mounts`, () =>
+    withRuntime(kind, async ({ dir, start, exec, log }) => {
+      const [data, config] = ['data', 'config'].map((name) => fs.mkdtempSync(join(dir, `${name} '#`)));
+      fs.writeFileSync(join(config, 'key'), 'value\n');
+      fs.writeFileSync(join(config, 'run'), '#!/bin/sh\ncat /etc/shoal-test/key; echo new > row; echo up; exec sleep 600', { mode: 0o755 });
+      const id = await start({
+        command: ['/shoal test/conf/run'], workingDir: '/shoal test',
+        mounts: [
+          { source: config, target: '/shoal test/conf', readOnly: true },
+          { source: data, target: '/shoal test', readOnly: false },
+          { source: join(config, 'key'), target: '/etc/shoal-test/key', readOnly: true },
+        ],
+      });
+      assert.is(await log(id, { follow: true }, 'up\n'), 'value\nup\n');
+      assert.match(await exec(id, 'exec 2>&1; cat row; echo changed > conf/key'), /^new\n.*Read-only file system/);
+      assert.is(fs.readFileSync(join(data, 'row'), 'utf8'), 'new\n');
+      assert.equal(['/shoal test', '/etc/shoal-test'].filter(fs.existsSync), []);
+    }));
+}
+
+test('process: without namespaces a pod runs without its token, and one with a volume is told why not', () =>
+  withRuntime('process', async ({ dir, start, log }) => {
+    // Stands in for a kernel that refuses: the runtime's trial runs this script.
+    fs.mkdirSync(join(dir, 'trial/mounts'), { recursive: true });
+    fs.writeFileSync(join(dir, 'trial/mounts/enter.sh'), 'echo Operation not permitted >&2; exit 1');
+    const mount = { source: dir, target: '/data', readOnly: true };
+    const id = await start({ command: ['echo', 'ran'], mounts: [{ ...mount, optional: true }] });
+    assert.is(await log(id, { follow: true }), 'ran\n');
+    assert.match(await start({ command: ['echo'], mounts: [mount] }).catch(String),
+      /can't mount \/data, because this peer can't create a mount namespace \(.+\); run it as root/);
+  }));
+
+test.run();

@@ -1,0 +1,72 @@
+// Drives a real container runtime with promises, in one pod that is removed afterwards.
+
+import { randomUUID } from 'node:crypto';
+import { EventEmitter, on, once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import Dockerode from 'dockerode';
+import { createDockerRuntime } from '../../runtime/ports/docker.ts';
+import { createProcessRuntime } from '../../runtime/ports/process.ts';
+import { makeBusybox } from '../docker.ts';
+
+export async function withRuntime(kind, body) {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-runtime-'));
+  const pod = { namespace: 'contract', name: 'pod', uid: randomUUID() };
+  const image = kind === 'docker' ? `shoal.test/busybox:${pod.uid}` : 'shoal.dev/host:1';
+  if (kind === 'docker') await makeBusybox(new Dockerode(), image);
+  const events = new EventEmitter();
+  const deliver = (event) => events.emit(event.op ?? event.stream ?? event.flow ?? event.type, event);
+  const port = (kind === 'docker' ? createDockerRuntime : createProcessRuntime)({ dir, deliver, owner: pod.uid, hostIP: '127.0.0.1' });
+  const abort = new AbortController();
+  const deadline = setTimeout(() => abort.abort(), 180_000);
+
+  async function call(request) {
+    const op = randomUUID();
+    port.call(op, request);
+    const [{ failure, value }] = await once(events, op);
+    if (failure !== undefined) throw new Error(`${failure.reason}: ${failure.message}`);
+    return value;
+  }
+
+  /** Reads a log or flow to its end, or until its text ends with `last`. */
+  async function collect(open, grant, last) {
+    const id = randomUUID();
+    let text = '';
+    open(id, 256 * 1024);
+    for await (const [{ data, error }] of on(events, id, { signal: abort.signal })) {
+      if (error) throw new Error(error);
+      if (data === undefined) break;
+      text += Buffer.from(data).toString();
+      if (last !== undefined && text.endsWith(last)) break;
+      grant(id, data.length);
+    }
+    return text;
+  }
+
+  const sandbox = await call({ call: 'create-sandbox', sandbox: { pod, attempt: 0, hostname: 'pod', hostNetwork: true, ports: [] } });
+  const defaults = {
+    pod, sandbox, image, attempt: 0, args: [], workingDir: '', env: [], stdin: false, tty: false,
+    cpuRequestMilli: 0, cpuLimitMilli: 0, memoryLimitBytes: 0,
+  };
+  try {
+    await body({
+      dir, image, call,
+      async start(spec) {
+        const id = await call({ call: 'create-container', container: { ...defaults, name: randomUUID(), ...spec } });
+        return call({ call: 'start-container', id });
+      },
+      log: (container, options, last) => collect((id, credit) => port.openLog(id, container,
+        { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options }, credit), port.logCredit, last),
+      exec: (container, script) => collect((id, credit) => port.openFlow(id,
+        { kind: 'exec', container, command: ['sh', '-c', script], stdin: false, stdout: true, stderr: true, tty: false },
+        credit), port.flowCredit),
+    });
+  } finally {
+    await call({ call: 'remove-sandbox', id: sandbox });
+    await port.close();
+    clearTimeout(deadline);
+    if (kind === 'docker') await new Dockerode().getImage(image).remove({ force: true });
+    rmSync(dir, { recursive: true });
+  }
+}
