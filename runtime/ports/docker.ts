@@ -78,7 +78,9 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
   const flows = createDockerFlows(docker, deliver, options.reachesPods);
   const carry = (op: string, call: RuntimeCall): void => {
-    perform(machine, call).then(
+    const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
+    const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
+    Promise.all(drained).then(() => perform(machine, call)).then(
       (done) => deliver({ type: 'runtime-done', op, ...done }),
       (error: unknown) => deliver({ type: 'runtime-failed', op, failure: asFailure(error, call) }),
     );

@@ -73,7 +73,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
     if (container === null) return deliver({ type: 'log-end', stream, error: `no such container: ${id}` });
     container.refresh();
     const reader = createLogReader({
-      dir: engine.dirOf(id), ended: () => container.logEnded(),
+      dir: engine.dirOf(id), mergesStreams: true, ended: () => container.logEnded(),
       chunk: (data) => deliver({ type: 'log-chunk', stream, data }),
       end(error) {
         endLog(stream);

@@ -25,7 +25,7 @@ for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['do
           { source: join(config, 'key'), target: '/etc/shoal-test/key', readOnly: true },
         ],
       });
-      assert.is(await log(id, { follow: true }, 'up\n'), 'value\nup\n');
+      assert.is(await log(id, { follow: true }, (text) => text.endsWith('up\n')), 'value\nup\n');
       assert.match(await exec(id, 'exec 2>&1; cat row; echo changed > conf/key'), /^new\n.*Read-only file system/);
       assert.is(fs.readFileSync(join(data, 'row'), 'utf8'), 'new\n');
       assert.equal(['/shoal test', '/etc/shoal-test'].filter(fs.existsSync), []);

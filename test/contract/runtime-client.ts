@@ -29,8 +29,8 @@ export async function withRuntime(kind, body) {
     return value;
   }
 
-  /** Reads a log or flow to its end, or until its text ends with `last`. */
-  async function collect(open, grant, last) {
+  /** Reads a log or flow to its end, or until `isEnough` returns true for the text so far. */
+  async function collect(open, grant, isEnough) {
     const id = randomUUID();
     let text = '';
     open(id, 256 * 1024);
@@ -38,7 +38,7 @@ export async function withRuntime(kind, body) {
       if (error) throw new Error(error);
       if (data === undefined) break;
       text += Buffer.from(data).toString();
-      if (last !== undefined && text.endsWith(last)) break;
+      if (isEnough?.(text)) break;
       grant(id, data.length);
     }
     return text;
@@ -56,8 +56,8 @@ export async function withRuntime(kind, body) {
         const id = await call({ call: 'create-container', container: { ...defaults, name: randomUUID(), ...spec } });
         return call({ call: 'start-container', id });
       },
-      log: (container, options, last) => collect((id, credit) => port.openLog(id, container,
-        { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options }, credit), port.logCredit, last),
+      log: (container, options, isEnough) => collect((id, credit) => port.openLog(id, container,
+        { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options }, credit), port.logCredit, isEnough),
       exec: (container, script) => collect((id, credit) => port.openFlow(id,
         { kind: 'exec', container, command: ['sh', '-c', script], stdin: false, stdout: true, stderr: true, tty: false },
         credit), port.flowCredit),

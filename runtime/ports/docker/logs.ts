@@ -1,12 +1,25 @@
-// One container's log out of Docker: its frames taken apart, no more handed on than the reader has granted.
-// What always holds: what is held here is at most one chunk of the engine's beyond the credit.
+// Streams one container's log out of Docker, no faster than its reader grants credit.
+//
+// A log is followed by polling. The engine's own follow mode repeats and drops lines when the file is rotated, and
+// drops a last line that has no newline.
 
 import type Dockerode from 'dockerode';
 import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '../../../cluster/limits.ts';
+import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import type { LogOptions } from '../../../cluster/ports.ts';
-import { messageOf } from './facts.ts';
+import { label, messageOf } from './facts.ts';
+import { createLogCursor } from './log-cursor.ts';
+import { endsLine, parseLogRecords } from './log-records.ts';
+import type { LogRecord } from './log-records.ts';
 
-export interface DockerLog { credit(bytes: number): void; close(): void }
+export interface DockerLog {
+  credit(bytes: number): void;
+  /** Call before removing a container or a sandbox. If this log would go with it, waits briefly for the reader. */
+  drain(id: string): Promise<void>;
+  close(): void;
+}
 
 interface Modem { dial(options: object, done: (error: Error | null, stream: Readable) => void): void }
 
@@ -15,94 +28,87 @@ export function openDockerLog(
   container: Dockerode.Container, options: LogOptions, credit: number,
   chunk: (data: Uint8Array) => void, ended: (error: string | null) => void,
 ): DockerLog {
-  let source: Readable | null = null, granted = credit, held: Buffer = Buffer.alloc(0);
-  let over = false, closed = false;
+  const closing = new AbortController();
+  const render = createRenderer(options);
+  let granted = credit;
+  let credited = Promise.withResolvers<void>();
+  let sandbox: string | undefined;
+  let removing = false;
 
-  function finish(error: string | null): void {
-    if (closed) return;
-    closed = true;
-    source?.destroy();
-    ended(error);
-  }
-
-  /** Hands on what is held as far as the credit goes; more is read once none is held. */
-  function pump(): void {
-    if (closed) return;
-    const bytes = Math.min(granted, held.length);
-    if (bytes > 0) {
-      const part = held.subarray(0, bytes);
-      held = held.subarray(bytes);
-      granted -= bytes;
-      chunk(part);
+  async function send(data: Buffer): Promise<void> {
+    for (let at = 0; at < data.length;) {
+      closing.signal.throwIfAborted();
+      const part = data.subarray(at, at + Math.min(granted, limits.logChunkBytes));
+      at += part.length;
+      granted -= part.length;
+      if (part.length > 0) {
+        chunk(part);
+      } else {
+        credited = Promise.withResolvers();
+        await credited.promise;
+      }
     }
-    if (held.length > 0) source?.pause();
-    else if (over) finish(null);
-    else source?.resume();
   }
 
-  async function start(): Promise<void> {
-    const info = await container.inspect();
-    const opened = await open(container, options);
-    if (closed) return void opened.destroy();
-    source = opened;
-    const unframe = info.Config.Tty ? (data: Buffer): Buffer => data : demultiplexer();
-    opened.on('data', (data: Buffer) => {
-      const bytes = unframe(data);
-      held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
-      pump();
-    });
-    opened.on('end', () => {
-      over = true;
-      pump();
-    });
-    opened.on('error', (error: Error) => finish(error.message));
+  async function stream(): Promise<void> {
+    const { Config: config } = await container.inspect();
+    sandbox = config.Labels[label.sandbox];
+    const readNew = createLogCursor(async function* read(tail) {
+      yield* parseLogRecords(await open(container, tail), config.Tty);
+    }, options.tailLines);
+    for (let pollMs: number = containerLogLimits.pollMsMin; ; pollMs = Math.min(2 * pollMs, containerLogLimits.pollMsMax)) {
+      // Ask before reading, so that the last read comes after the container's exit.
+      const isLast = !options.follow || removing || !(await container.inspect()).State.Running;
+      for await (const records of readNew()) {
+        if (records.length > 0) pollMs = containerLogLimits.pollMsMin;
+        await send(Buffer.concat(records.flatMap(render)));
+      }
+      if (isLast) return;
+      await sleep(pollMs, undefined, { signal: closing.signal });
+    }
   }
 
-  start().catch((error: unknown) => finish(messageOf(error)));
+  const finished = stream().then(() => null, messageOf).then((error) => {
+    if (!closing.signal.aborted) ended(error);
+  });
   return {
     credit(bytes) {
       granted += bytes;
-      // Not from inside a call into the port.
-      setImmediate(pump);
+      credited.resolve();
+    },
+    async drain(id) {
+      if (id !== container.id && id !== sandbox) return;
+      removing = true;
+      await Promise.race([finished, sleep(containerLogLimits.drainMs, undefined, { ref: false })]);
     },
     close() {
-      closed = true;
-      source?.destroy();
+      closing.abort();
+      credited.resolve();
     },
   };
 }
 
+/** Gives a line one timestamp, however many pieces it has. */
+function createRenderer({ timestamps, sinceMs }: LogOptions): (record: LogRecord) => Buffer[] {
+  const midLine = new Map<number, boolean>();
+  return (record) => {
+    const { stream, bytes } = record;
+    const space = bytes.indexOf(0x20);
+    if (sinceMs !== null && Date.parse(bytes.toString('latin1', 0, space)) < sinceMs) return [];
+    const stamped = timestamps && midLine.get(stream) !== true;
+    midLine.set(stream, !endsLine(record));
+    return [stamped ? bytes : bytes.subarray(space + 1)];
+  };
+}
+
 /** Dockerode hands out a whole log as one buffer unless it is followed; a log may be larger than memory. */
-function open(container: Dockerode.Container, options: LogOptions): Promise<Readable> {
+function open(container: Dockerode.Container, tail: number | null): Promise<Readable> {
   const modem = container.modem as Modem;
   return new Promise((done, fail) => {
     modem.dial({
       path: `/containers/${container.id}/logs?`, method: 'GET', isStream: true,
       statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
-      options: {
-        stdout: true, stderr: true, timestamps: options.timestamps, follow: options.follow,
-        ...options.tailLines === null ? {} : { tail: options.tailLines },
-        ...options.sinceMs === null ? {} : { since: seconds(options.sinceMs) },
-      },
+      options: { stdout: true, stderr: true, timestamps: true, tail: tail ?? 'all' },
     }, (error, stream) => error === null ? done(stream) : fail(error));
   });
-}
-
-/** The engine takes seconds with a fraction. */
-function seconds(ms: number): string { return (ms / 1000).toFixed(3); }
-
-/** Docker frames: one byte of stream, three of nothing, four of length, then that many bytes. */
-function demultiplexer(): (data: Buffer) => Buffer {
-  let rest: Buffer = Buffer.alloc(0);
-  return (data) => {
-    rest = rest.length === 0 ? data : Buffer.concat([rest, data]);
-    const parts: Buffer[] = [];
-    while (rest.length >= 8) {
-      const length = rest.readUInt32BE(4);
-      if (rest.length < 8 + length) break;
-      parts.push(rest.subarray(8, 8 + length));
-      rest = rest.subarray(8 + length);
-    }
-    return Buffer.concat(parts);
-  };
 }

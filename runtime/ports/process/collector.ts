@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
+import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 
 export interface Collector {
   /** Takes what is there; true: there is more, and it should be asked again soon. */
@@ -60,7 +61,7 @@ export function createCollector(dir: string, tty: boolean): Collector {
     append(name, records, new Date(lastStampMs));
     advance(dir, name, cursor, pieces, used);
     writeFileSync(file, JSON.stringify(progress));
-    return more;
+    return more || records.length === containerLogLimits.turnRecordsMax;
   }
 
   function append(name: StreamName, records: readonly LogRecord[], at: Date): void {
@@ -153,7 +154,7 @@ interface LogRecord { readonly bytes: Buffer; readonly whole: boolean }
 function split(bytes: Buffer, isEnd: boolean): { records: readonly LogRecord[]; used: number } {
   const records: LogRecord[] = [];
   let from = 0;
-  while (from < bytes.length) {
+  while (from < bytes.length && records.length < containerLogLimits.turnRecordsMax) {
     const end = bytes.indexOf(0x0a, from);
     const line = end < 0 ? bytes.length : end;
     if (line - from > recordBytesMax) {

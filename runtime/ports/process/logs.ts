@@ -4,6 +4,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
+import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import type { LogOptions } from '../../../cluster/ports.ts';
 
 export interface LogReader {
@@ -16,6 +17,8 @@ export interface LogReader {
 export interface LogSource {
   /** The container's directory. */
   readonly dir: string;
+  /** A chunk may mix stdout and stderr. */
+  readonly mergesStreams?: boolean;
   /** Nothing will be appended any more. */
   ended(): boolean;
   /** `error`: what the program wrote to its standard error. */
@@ -30,24 +33,37 @@ const errorMark = ' stderr ';
 export function createLogReader(source: LogSource, options: LogOptions, credit: number): LogReader {
   const lines = createLineReader(source.dir, options.tailLines);
   let granted = credit, closed = false, pending: Buffer = Buffer.alloc(0), isError = false;
+  /** A record that was read, but belongs to the other stream than `pending`. */
+  let lookahead: Buffer | null = null;
+  let midLine = false, nextTurn: NodeJS.Immediate | null = null;
 
-  /** Fills `pending` from the next record; false: there is none now. */
-  function refill(): boolean {
-    while (pending.length === 0) {
-      const line = lines.next();
-      if (line === null) return false;
-      pending = render(line, options);
-      isError = line.indexOf(errorMark) === line.indexOf(0x20);
+  /** Fills `pending` with about a chunk of records of one stream. Returns how many it read. */
+  function refill(): number {
+    const parts: Buffer[] = [];
+    for (let bytes = 0; bytes < limits.logChunkBytes && parts.length < containerLogLimits.turnRecordsMax;) {
+      const line = lookahead ?? lines.next();
+      if (line === null) break;
+      const fromStderr = line.indexOf(errorMark) === line.indexOf(0x20);
+      lookahead = parts.length > 0 && fromStderr !== isError && source.mergesStreams !== true ? line : null;
+      if (lookahead !== null) break;
+      isError = fromStderr;
+      const text = render(line, midLine ? { ...options, timestamps: false } : options);
+      if (text.length > 0) midLine = text.at(-1) !== 0x0a;
+      parts.push(text);
+      bytes += text.length;
     }
-    return true;
+    pending = Buffer.concat(parts);
+    return parts.length;
   }
 
+  /** Sends one batch of records, and leaves the next to a later turn of the event loop. */
   function pump(): void {
-    if (closed) return;
+    if (closed || nextTurn !== null) return;
     try {
       // Asked before reading: what is appended after that is read the next time.
-      const ended = source.ended();
-      while (refill()) {
+      const isLast = !options.follow || source.ended();
+      if (pending.length === 0 && refill() === 0) return isLast ? finish(null) : undefined;
+      while (pending.length > 0) {
         if (granted <= 0) return;
         const size = Math.min(granted, pending.length, limits.logChunkBytes);
         granted -= size;
@@ -55,7 +71,10 @@ export function createLogReader(source: LogSource, options: LogOptions, credit: 
         pending = pending.subarray(size);
         source.chunk(new Uint8Array(data), isError);
       }
-      if (!options.follow || ended) finish(null);
+      nextTurn ??= setImmediate(() => {
+        nextTurn = null;
+        pump();
+      });
     } catch (error) {
       finish(error instanceof Error ? error.message : String(error));
     }
