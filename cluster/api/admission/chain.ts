@@ -21,6 +21,7 @@ import { mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
 import type { Rounds } from './mutatingwebhooks.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { oneDefault, ranked } from './priority.ts';
+import { withServiceAccount } from './serviceaccount.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
 
@@ -37,6 +38,7 @@ interface Plugin {
 
 const builtIn: readonly Plugin[] = [
   { name: 'LimitRanger', mutate: defaultLimits, validate: checkLimits },
+  { name: 'ServiceAccount', mutate: withServiceAccount },
   { name: 'NodeRestriction', mutate: restrictedNode, validate: nodeRestriction },
   { name: 'PodSecurity', validate: podSecurity },
   { name: 'Priority', mutate: ranked, validate: oneDefault },

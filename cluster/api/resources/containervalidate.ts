@@ -132,8 +132,9 @@ const envFieldPaths = [
   'status.hostIP', 'status.hostIPs', 'status.podIP', 'status.podIPs',
 ] as const;
 
-function validateFieldRef(
+export function validateFieldRef(
   errors: Errors, ref: { apiVersion?: string | undefined; fieldPath?: string | undefined }, path: string,
+  supported: readonly string[] = envFieldPaths,
 ): void {
   const fieldPath = ref.fieldPath ?? '', at = `${path}.fieldPath`;
   if (!ref.apiVersion) required(errors, `${path}.apiVersion`);
@@ -149,8 +150,8 @@ function validateFieldRef(
     }
     return invalidEach(errors, at, key, labelKeyErrors(map === 'metadata.labels' ? key : key.toLowerCase()));
   }
-  if ((envFieldPaths as readonly string[]).includes(fieldPath)) return undefined;
-  return notSupported(errors, at, fieldPath, envFieldPaths);
+  if (supported.includes(fieldPath)) return undefined;
+  return notSupported(errors, at, fieldPath, supported);
 }
 
 function validateEnvFrom(errors: Errors, container: LooseContainer, path: string): void {

@@ -5,6 +5,7 @@
 
 import type { EphemeralContainer, PodSpec } from '../../objects/types.ts';
 import { validateContainer } from './containervalidate.ts';
+import { validateVolumeMounts } from './podvolume-mounts.ts';
 import { forbidden, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
@@ -40,6 +41,7 @@ export function validateEphemeralContainers(
       }
     }
   }
+  validateVolumeMounts(errors, spec, 'ephemeralContainers', path);
   validateKept(errors, ephemeralContainers, old.ephemeralContainers ?? [], `${path}.ephemeralContainers`);
 }
 

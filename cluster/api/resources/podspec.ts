@@ -5,12 +5,15 @@
 // What always holds: a default never overwrites what is there, and defaulting twice changes nothing more.
 
 import { limits } from '../../limits.ts';
-import { canonicalQuantity, parseQuantity } from '../../objects/quantity.ts';
-import type { Container, EnvVar, PodSpec, ResourceList, Toleration } from '../../objects/types.ts';
+import { canonicalQuantity } from '../../objects/quantity.ts';
+import type { Container, EnvVar, PodSpec, Toleration } from '../../objects/types.ts';
+import { defaultVolume } from './podvolume-defaults.ts';
+import { canonicalList } from './resource-list.ts';
 import type { Loose } from './validate.ts';
 import { isImageReference } from '../../objects/image-reference.ts';
 import { defaultLifecycle } from './pod-lifecycle.ts';
 
+export { canonicalList };
 export { qosClass } from '../../objects/qos.ts';
 
 type LooseSpec = Loose<PodSpec>;
@@ -32,6 +35,7 @@ export function defaultPodSpec(spec: LooseSpec): LooseSpec {
     ...(spec.containers === undefined ? {} : { containers: spec.containers.map(defaultContainer) }),
     ...(initContainers === undefined ? {} : { initContainers }),
     ...(ephemeralContainers === undefined ? {} : { ephemeralContainers }),
+    ...(spec.volumes === undefined ? {} : { volumes: spec.volumes.map(defaultVolume) }),
     restartPolicy: spec.restartPolicy || 'Always',
     terminationGracePeriodSeconds: spec.terminationGracePeriodSeconds ?? 30,
     dnsPolicy: spec.dnsPolicy || 'ClusterFirst',
@@ -78,21 +82,6 @@ function defaultPullPolicy(image: string): 'Always' | 'IfNotPresent' {
   const colon = last.indexOf(':');
   const tag = colon < 0 ? (digest === undefined ? 'latest' : '') : last.slice(colon + 1);
   return tag === 'latest' && isImageReference(image) ? 'Always' : 'IfNotPresent';
-}
-
-/** Quantities as Kubernetes stores them: canonical, and never finer than a thousandth. */
-export function canonicalList(list: Loose<ResourceList>): ResourceList {
-  const out: Record<string, string> = {};
-  // A client may write a quantity as a JSON number.
-  for (const [name, value] of Object.entries(list)) out[name] = canonicalMilli(String(value));
-  return out;
-}
-
-function canonicalMilli(text: string): string {
-  const nano = parseQuantity(text)?.nano ?? 0n;
-  const rest = nano % 1_000_000n;
-  if (rest <= 0n) return canonicalQuantity(text);
-  return canonicalQuantity(`${(nano - rest) / 1_000_000n + 1n}m`);
 }
 
 /** What a pod gets beyond a template: requests from limits, host ports. */

@@ -8,6 +8,7 @@ import {
   labelKeyErrors, labelValueErrors, nameErrors, validateAnnotations, validateLabels,
 } from './names.ts';
 import { validatePlacement } from './placementvalidate.ts';
+import { validatePodVolumes } from './podvolume-validate.ts';
 import { validatePodSecurity } from './securityvalidate.ts';
 import { refuse, refusedInPodSpec } from './unsupported.ts';
 import {
@@ -19,6 +20,7 @@ import { validateNamespaces } from './pod-namespaces.ts';
 
 /** Of a pod, or of what makes some. */
 export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: string): void {
+  validatePodVolumes(errors, spec, path);
   validateContainers(errors, spec, path);
   validateLifecycle(errors, spec, path);
   validateNamespaces(errors, spec, path);

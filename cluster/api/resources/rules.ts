@@ -8,7 +8,7 @@ import { compareQuantities, quantityFormatMessage } from '../../objects/quantity
 import type { KubeObject, LabelSelector, StatusCause } from '../../objects/types.ts';
 import { at, eachAt, fieldsOf, isMissing } from '../../objects/fields.ts';
 import { labelKeyErrors, nameErrors, validateLabels } from './names.ts';
-import { validateLabelSelector } from './workload.ts';
+import { validateLabelSelector } from './selectorvalidate.ts';
 import {
   duplicate, forbidden, immutableMessage, invalid, invalidEach, nonNegativeMessage, notSupported, required,
   sameJson,

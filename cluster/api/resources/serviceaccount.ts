@@ -1,4 +1,4 @@
-// ServiceAccount: a name for what runs in pods. Tokens are not handed to pods yet, so that it is a name only.
+// ServiceAccount: the identity of what runs in pods.
 
 import type { Resource } from '../model/resource.ts';
 import type { KubeObject, StatusCause } from '../../objects/types.ts';

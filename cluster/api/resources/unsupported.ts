@@ -24,7 +24,7 @@ const only = (path: string, ...harmful: readonly unknown[]): Refused => ({ path,
 
 export const refusedInContainer: readonly Refused[] = [
   no('lifecycle.stopSignal'),
-  no('volumeMounts'),
+  only('volumeMounts[].recursiveReadOnly', 'Enabled'),
   no('volumeDevices'),
   no('restartPolicyRules'),
   no('resizePolicy[].restartPolicy', 'NotRequired'),
@@ -40,7 +40,6 @@ export const refusedInContainer: readonly Refused[] = [
 
 export const refusedInPodSpec: readonly Refused[] = [
   no('hostUsers', true),
-  no('imagePullSecrets'),
   no('os.name', 'linux'),
   no('overhead'),
   no('resourceClaims'),
@@ -53,7 +52,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   only('securityContext.seccompProfile.type', 'Localhost'),
   no('securityContext.supplementalGroupsPolicy', 'Merge'),
   no('securityContext.windowsOptions'),
-  no('volumes'),
 ];
 
 export const refusedInServiceSpec: readonly Refused[] = [
@@ -61,9 +59,7 @@ export const refusedInServiceSpec: readonly Refused[] = [
   only('ports[].protocol', 'SCTP'),
 ];
 
-export const refusedInServiceAccount: readonly Refused[] = [
-  no('imagePullSecrets'), // would be added to the pods of the account
-];
+export const refusedInServiceAccount: readonly Refused[] = [];
 
 export const refusedInLeaseSpec: readonly Refused[] = [
   no('preferredHolder'),

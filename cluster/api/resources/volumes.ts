@@ -11,7 +11,7 @@ import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, nameColumn, text, textOf, wide } from './columns.ts';
 import { at, fieldsOf, filled, isMissing, textAt, textsAt, withAt, withoutAt } from '../../objects/fields.ts';
 import { served, statusStrategy, statusful, withStatus } from './kind.ts';
-import { canonicalList } from './podspec.ts';
+import { canonicalList } from './resource-list.ts';
 import {
   among, each, judge, onUpdate, selector, shaped, subdomain, validateAmount,
 } from './rules.ts';

@@ -5,7 +5,6 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { limits } from '../../../cluster/limits.ts';
-import { failedFlow } from '../../../cluster/flow.ts';
 import type { FlowInput } from '../../../cluster/flow.ts';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
 import { createOutlet, give, read } from './pipe.ts';
@@ -50,11 +49,11 @@ export function connectionFlow(
       over();
     },
   });
-  let why: Error | null = null;
-  socket.on('error', (error: Error) => { why = error; });
+  // A reset only ends this connection. Reported as a failure, it would make kubectl give up the whole port-forward.
+  socket.on('error', () => {});
   read(socket, 'stdout', outlet);
   socket.on('end', () => outlet.end({ type: 'closed' }));
-  socket.on('close', () => outlet.end(why === null ? { type: 'closed' } : failedFlow(why.message)));
+  socket.on('close', () => outlet.end({ type: 'closed' }));
   return {
     input(given) {
       if (given.type === 'data') give(flow, socket, given.data, deliver);
