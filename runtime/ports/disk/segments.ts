@@ -65,9 +65,18 @@ export async function createSegment(folder: string, sequence: number, bytes: num
   return { sequence, path, mark, bytes, lastIndex: 0 };
 }
 
-/** Opens a segment for writing. O_DSYNC: a write returns when its data is on stable storage, in one call. */
+/** Opens a segment for `writeDurably`. With O_DSYNC that takes one system call on Linux. */
 export const openSegment = (segment: Segment): Promise<number> =>
   openFile(segment.path, constants.O_RDWR | constants.O_DSYNC);
+
+/**
+ * Writes to an open segment and returns once the data is on stable storage. Only on Linux does O_DSYNC flush the
+ * drive's cache. macOS needs F_FULLFSYNC, which Node's fsync uses.
+ */
+export async function writeDurably(fd: number, data: Uint8Array, offset: number): Promise<void> {
+  await writeAll(fd, data, offset);
+  if (process.platform !== 'linux') await syncFile(fd);
+}
 
 /** Removes a segment, or keeps its file as a spare. The caller removes from the front, one after another. */
 export async function removeSegment(folder: string, segment: Segment): Promise<void> {
@@ -98,7 +107,7 @@ export async function clearFrom(segment: Segment, offset: number): Promise<void>
 export async function settle(segment: Segment, from: number, to: number): Promise<void> {
   const fd = await openSegment(segment);
   try {
-    await writeAll(fd, await readAll(fd, to - from, from), from);
+    await writeDurably(fd, await readAll(fd, to - from, from), from);
   } finally {
     await closeFile(fd);
   }

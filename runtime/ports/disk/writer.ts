@@ -6,13 +6,13 @@ import { assert } from '../../../cluster/assert.ts';
 import type { Index } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { HardState } from '../../../cluster/protocol/log.ts';
-import { closeFile, writeAll } from './files.ts';
+import { closeFile } from './files.ts';
 import { createFrameWriter, frameRoom } from './records.ts';
 import type { DiskRecord } from './records.ts';
 import { trackIndexes } from './recover.ts';
 import type { Recovered } from './recover.ts';
 import type { Seal } from './seal.ts';
-import { createSegment, openSegment, removeSegment, segmentHeaderBytes } from './segments.ts';
+import { createSegment, openSegment, removeSegment, segmentHeaderBytes, writeDurably } from './segments.ts';
 import type { Segment } from './segments.ts';
 
 export interface LogWriter {
@@ -65,7 +65,7 @@ export async function openWriter(
     const segment = current();
     const bytes = frames.encode(records, segment.mark, number);
     assert(end + bytes.length <= segment.bytes, 'a frame larger than a segment');
-    await writeAll(fd, bytes, end);
+    await writeDurably(fd, bytes, end);
     end += bytes.length;
     number += 1;
     trackIndexes(segments, segment, records);
