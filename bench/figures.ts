@@ -35,3 +35,10 @@ export function printTable(
   console.log(`\n${title}`);
   for (const row of [head, ...rows]) console.log(`  ${line(row)}`);
 }
+
+/** The size of a benchmark, which an environment variable may override. */
+export function sizeFrom(variable: string, usual: number): number {
+  const size = Number(process.env[variable] ?? usual);
+  if (!Number.isInteger(size) || size < 1) throw new Error(`${variable} must be a positive whole number`);
+  return size;
+}

@@ -9,6 +9,8 @@ import { benchIdle } from './idle.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
+import { benchPeers } from './peers.ts';
+import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
 
@@ -22,7 +24,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   sim: benchSim,
 };
 /** Only where they are named: they take long. */
-const long: typeof benchmarks = { scale: benchScale };
+const long: typeof benchmarks = { scale: benchScale, peers: benchPeers, senders: benchSenders };
 
 const roles: Readonly<Record<string, () => void>> = { load, member };
 

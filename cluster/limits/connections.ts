@@ -3,19 +3,21 @@
 export const connectionLimits = {
   /** Open connections. Every member may talk to the leader: 1,000 members with 4 each, plus peers that join. */
   openMax: 4_096,
-  /** Incoming handshakes in progress. Few enough that each finishes within the dial timeout on a busy host. */
-  handshakesMax: 32,
+  /** Incoming handshakes in progress. Few enough to leave the event loop free for heartbeats. */
+  handshakesMax: 16,
   /** Further handshakes accepted only from voters' hosts, so that a crowd of callers can't delay an election. */
-  voterHandshakesMax: 16,
+  voterHandshakesMax: 8,
+  /** How long a caller waits for its turn and its handshake: enough for 1,000 callers at once. */
+  handshakeMs: 30_000,
   /** How long messages wait for a peer that is too busy to accept the connection. */
-  queuedWhileDiallingMs: 30_000,
+  queuedWhileDiallingMs: 45_000,
   /** A link outside the mesh may be closed after carrying no message for this long. */
   idleMs: 30_000,
   /** How often one unreachable member or `--peer` address is dialled, in a cluster that is a full mesh. */
   searchIntervalMs: 2_000,
   /** A member with two connections has this long to say which process is behind each. */
   instanceReplyMs: 1_000,
-  /** Bytes in one message about instances: two lists of addresses. */
+  /** Bytes in one message about instances: it holds two addresses. */
   instanceMessageBytesMax: 8 * 1024,
   /** How long `shoal status` reports a refused copy of a member. */
   duplicateShownMs: 60 * 60_000,

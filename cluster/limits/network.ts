@@ -6,6 +6,7 @@ export const networkLimits = {
   /** Bytes queued to one peer before messages to it are dropped; Raft and gossip repeat what matters. */
   sendQueueBytesMax: 16 * 1024 * 1024,
   dialTimeoutMs: 3_000,
+  /** Above this many links, idle ones are closed. The hard limit is in `connections.ts`. */
   connectionsMax: 64,
   /** Up to this many members every peer is connected to every other; beyond it, to a ring with fingers. */
   fullMeshMembersMax: 20,

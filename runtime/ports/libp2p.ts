@@ -4,7 +4,6 @@
 // What always holds: `from` is the identity that the channel proved; events come one at a time and never from
 // inside a call; after `close` nothing is delivered.
 
-import { tcp } from '@libp2p/tcp';
 import { yamux } from '@chainsafe/libp2p-yamux';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { createLibp2p } from 'libp2p';
@@ -13,18 +12,23 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { assert } from '../../cluster/assert.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
+import { connectionLimits } from '../../cluster/limits/connections.ts';
 import type { NetworkEvent, NetworkPort, NetworkStats } from '../../cluster/ports.ts';
 import { channel } from './libp2p/channel.ts';
 import { formatAddress, parseAddress, parseListenAddress, reachable } from './libp2p/addresses.ts';
 import { carriesFeed, createFeed } from './libp2p/feed.ts';
 import type { Feed } from './libp2p/feed.ts';
+import { createHandshakes } from './libp2p/handshakes.ts';
+import type { Handshakes } from './libp2p/handshakes.ts';
+import { createInstances, instanceProtocol } from './libp2p/instances.ts';
 import { loadIdentity } from './libp2p/identity.ts';
 import type { PrivateKey } from './libp2p/identity.ts';
 import { createMembers, hangUp, idOf, peerProtocol, streamsPerProtocol } from './libp2p/members.ts';
 import type { Members } from './libp2p/members.ts';
 import { createStrangers, joinProtocol } from './libp2p/strangers.ts';
 import type { Strangers } from './libp2p/strangers.ts';
-import type { Connection, NetworkCounters, RemotePeer } from './libp2p/types.ts';
+import { transport } from './libp2p/transport.ts';
+import type { Connection, NetworkCounters, RemotePeer, Stream } from './libp2p/types.ts';
 
 export interface NetworkOptions {
   /** Where the identity is kept; one of `dir` and `privateKey` is given. */
@@ -34,7 +38,11 @@ export interface NetworkOptions {
   readonly listen: readonly string[];
   /** What others should dial, if that is not where this peer listens. */
   readonly announce?: readonly string[];
+  /** Chooses and orders the addresses to advertise, among those that it listens at. */
+  advertise?(listening: readonly string[]): readonly string[];
   deliver(event: NetworkEvent): void;
+  /** A member has refused this process, because an older one at that address has the same identity. */
+  duplicateOf?(address: string): void;
 }
 
 /** The node's own `getMultiaddrs` leaves out public addresses, which nobody verifies here. */
@@ -79,39 +87,70 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     onDoorClosed: (peer) => tell({ type: 'disconnected', peer }),
     forget: (peer) => { node().peerStore.delete(peer).catch(() => undefined); },
   });
+  const handshakes = createHandshakes();
+  const instances = createInstances({
+    self,
+    address: () => addresses()[0] ?? '',
+    connectionsOf: (peer) => openConnections(node(), peer),
+    refused: (original) => options.duplicateOf?.(original),
+  });
+  function addresses(): readonly string[] {
+    if (announce !== undefined) return announce.map(formatAddress);
+    const all = reachable(present(parts.listeners).getAddrs());
+    return options.advertise?.(all) ?? all;
+  }
+  /** Lets a stream in if it comes from a member, and not from a copy of one. Until then its data is buffered. */
+  async function accepts(stream: Stream, connection: Connection): Promise<boolean> {
+    await strangers.decided(connection);
+    if (members.has(connection.remotePeer)) await instances.check(connection.remotePeer);
+    return connection.status === 'open' && requireMember(stream, connection);
+  }
+  function requireMember(stream: Stream, connection: Connection): boolean {
+    if (members.has(connection.remotePeer)) return true;
+    stream.abort(new Error('members only'));
+    hangUp(connection);
+    return false;
+  }
   const listening = (components: Components): Components => {
     parts.listeners = components.transportManager;
     return components;
   };
   parts.node = await createLibp2p({
     ...settings(key, options.listen), start: false,
-    connectionGater: gater(members, strangers),
+    connectionGater: gater(members, strangers, handshakes),
     services: {
       feed: (components: Components) => parts.feed = createFeed({
-        components: listening(components), counters,
-        isMember: (peer) => members.has(peer),
-        onStranger(stream, connection) {
-          stream.abort(new Error('members only'));
-          hangUp(connection);
-        },
+        components: listening(components), counters, accepts,
         onFrame: (frame) => deliver({ type: 'feed', frame }),
       }),
     },
+  });
+  await node().handle(peerProtocol, async (stream, connection) => {
+    if (await accepts(stream, connection)) members.streamOpened(stream, connection);
+  }, streamsPerProtocol);
+  await node().handle(instanceProtocol, async (stream, connection) => {
+    if (requireMember(stream, connection)) await instances.answer(stream);
   });
   await start(node(), members, strangers, present(parts.feed), options.listen);
   let ticks = 0;
   const tending = setInterval(() => {
     members.tend();
     strangers.tend();
+    handshakes.tend();
     ticks += 1;
-    if (ticks % feedTendTicks === 0) tendFeed(node(), members, present(parts.feed));
+    if (ticks % feedTendTicks !== 0) return;
+    tendFeed(node(), members, present(parts.feed));
+    // A copy gets in if the original is too slow to answer at that moment.
+    for (const { remotePeer } of node().getConnections()) if (members.has(remotePeer)) void instances.check(remotePeer);
   }, limits.linkTendMs);
   tending.unref();
   return {
     self, peerId: self,
-    addresses: () => announce?.map(formatAddress) ?? reachable(present(parts.listeners).getAddrs()),
+    addresses,
+    duplicates: instances.duplicates,
     setMembers(list) {
       members.set(list);
+      handshakes.setMembers(list);
       strangers.membersChanged();
     },
     send: (to, frame) => members.send(to, frame),
@@ -149,19 +188,20 @@ function settings(privateKey: PrivateKey, listen: readonly string[]): Libp2pOpti
   return {
     privateKey,
     addresses: { listen: listen.map((text) => parseListenAddress(text).toString()) },
-    transports: [tcp()],
+    transports: [transport()],
     connectionEncrypters: [channel()],
     streamMuxers: [yamux({ maxInboundStreams: 16, maxOutboundStreams: 16 })],
     // Links find out for themselves, by the frames they carry, whether a connection is alive.
     connectionMonitor: { enabled: false },
     connectionManager: {
-      maxConnections: limits.connectionsMax + limits.strangersMax,
-      maxIncomingPendingConnections: limits.connectionsMax,
-      // Peers may share a machine, and all come back at once when one starts again.
-      inboundConnectionThreshold: limits.connectionsMax,
-      inboundUpgradeTimeout: limits.dialTimeoutMs,
-      dialTimeout: limits.dialTimeoutMs * limits.addressesDialledMax,
-      addressDialTimeout: limits.dialTimeoutMs,
+      maxConnections: connectionLimits.openMax,
+      // The gater limits handshakes instead of these two, because it can tell voters from other callers.
+      maxIncomingPendingConnections: connectionLimits.openMax,
+      inboundConnectionThreshold: connectionLimits.openMax,
+      maxDialQueueLength: connectionLimits.openMax,
+      inboundUpgradeTimeout: connectionLimits.handshakeMs,
+      dialTimeout: limits.dialTimeoutMs * limits.addressesDialledMax + connectionLimits.handshakeMs,
+      addressDialTimeout: connectionLimits.handshakeMs,
       inboundStreamProtocolNegotiationTimeout: limits.dialTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: limits.dialTimeoutMs,
       // Addresses are tried in the order of the hints, newest first.
@@ -172,10 +212,16 @@ function settings(privateKey: PrivateKey, listen: readonly string[]): Libp2pOpti
 }
 
 /** Who may connect is known when the channel has proved who it is: a member, or one of a few strangers. */
-function gater(members: Members, strangers: Strangers): NonNullable<Libp2pOptions['connectionGater']> {
+function gater(
+  members: Members, strangers: Strangers, handshakes: Handshakes,
+): NonNullable<Libp2pOptions['connectionGater']> {
   return {
     denyDialMultiaddr: () => false,
-    denyInboundEncryptedConnection: (peer) => !members.has(peer) && !strangers.hasRoom(),
+    denyInboundConnection: (caller) => handshakes.turn(caller).then(() => caller.status !== 'open'),
+    denyInboundEncryptedConnection(peer, caller) {
+      handshakes.finished(caller);
+      return !members.has(peer) && !strangers.hasRoom();
+    },
   };
 }
 
@@ -191,11 +237,6 @@ async function start(
     members.connectionClosed(connection);
     if (openConnections(node, connection.remotePeer).length === 0) feed.disconnected(connection.remotePeer);
   });
-  await node.handle(peerProtocol, (stream, connection) => {
-    if (members.has(connection.remotePeer)) return members.streamOpened(stream, connection);
-    stream.abort(new Error('members only'));
-    return hangUp(connection);
-  }, streamsPerProtocol);
   await node.handle(joinProtocol, (stream, connection) => strangers.streamOpened(stream, connection),
     streamsPerProtocol);
   try {

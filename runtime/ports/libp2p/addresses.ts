@@ -43,6 +43,9 @@ export function formatAddress(address: Multiaddr): string {
   return parts.host.includes(':') ? `[${parts.host}]:${parts.port}` : `${parts.host}:${parts.port}`;
 }
 
+/** The host of `host:port` or `[v6]:port`. */
+export const hostOf = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+
 function hostAndPort(address: Multiaddr): { host: string; port: string } | null {
   const [host, port] = address.getComponents();
   if (host?.value === undefined || port?.value === undefined || port.name !== 'tcp') return null;

@@ -18,9 +18,8 @@ const idBytes = 16;
 export interface FeedOptions {
   readonly components: GossipSubComponents;
   readonly counters: NetworkCounters;
-  isMember(peer: RemotePeer): boolean;
-  /** A stranger tried to open the feed's protocol. */
-  onStranger(stream: Stream, connection: Connection): void;
+  /** Whether an incoming stream is a member's. If not, it has been closed. */
+  accepts(stream: Stream, connection: Connection): Promise<boolean>;
   onFrame(frame: Uint8Array): void;
 }
 
@@ -95,9 +94,8 @@ function pick(components: GossipSubComponents): Omit<GossipSubComponents, 'regis
 function gate(registrar: Registrar, options: FeedOptions, topologies: Map<string, Topology>): Registrar {
   return {
     ...bound(registrar),
-    handle: (protocol, handler, opts) => registrar.handle(protocol, (stream, connection) => {
-      if (options.isMember(connection.remotePeer)) return handler(stream, connection);
-      return options.onStranger(stream, connection);
+    handle: (protocol, handler, opts) => registrar.handle(protocol, async (stream, connection) => {
+      if (await options.accepts(stream, connection)) await handler(stream, connection);
     }, opts),
     async register(protocol, topology) {
       topologies.set(protocol, topology);

@@ -11,6 +11,7 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import type { NetworkMember } from '../../../cluster/ports.ts';
 import { parseAddress } from './addresses.ts';
 import { createLink } from './link.ts';
@@ -50,10 +51,14 @@ interface Member {
   readonly link: Link;
   /** Part of the mesh that is kept up, sent to or not. */
   kept: boolean;
+  /** Never closed for being idle: it is a voter, or one of the two ends keeps the link. */
+  pinned: boolean;
   connecting: boolean;
+  /** When the oldest of the frames that wait was queued. */
+  queuedAtMs: number;
   backoffMs: number;
   retryAtMs: number;
-  /** Ticks since something was sent or heard. */
+  /** Ticks since a frame was sent or heard; keepalives don't count. */
   idleTicks: number;
 }
 
@@ -68,9 +73,11 @@ export function createMembers(options: MembersOptions): Members {
     const link = createLink({
       frameBytesMax: limits.messageBytesMax, queueBytesMax: limits.sendQueueBytesMax, keepalive: true,
       counters: options.counters,
-      onFrame: (frame) => options.onFrame(id, frame),
-      onHeard() {
+      onFrame(frame) {
         member.idleTicks = 0;
+        options.onFrame(id, frame);
+      },
+      onHeard() {
         member.backoffMs = 0;
       },
       onBroken(stream, why) {
@@ -81,7 +88,7 @@ export function createMembers(options: MembersOptions): Members {
     });
     const member: Member = {
       id, link, remote: peerIdFromString(id), addresses: [], kept: false, connecting: false,
-      backoffMs: 0, retryAtMs: 0, idleTicks: 0,
+      backoffMs: 0, retryAtMs: 0, idleTicks: 0, pinned: false, queuedAtMs: 0,
     };
     members.set(id, member);
     for (const connection of connectionsOf(member)) opened(member, connection);
@@ -111,14 +118,15 @@ export function createMembers(options: MembersOptions): Members {
       const [connection = await dial(member)] = connectionsOf(member);
       await openStream(member, connection);
       return true;
-    } catch {
+    } catch (error) {
+      if (isDown(error)) member.link.clear();
       return false;
     }
   }
   async function dial(member: Member): Promise<Connection> {
     const addresses = dialable(member);
     if (addresses.length === 0) throw new Error(`no address of ${member.id} is known`);
-    const signal = AbortSignal.timeout(limits.dialTimeoutMs * addresses.length);
+    const signal = AbortSignal.timeout(limits.dialTimeoutMs * addresses.length + connectionLimits.handshakeMs);
     return options.node().dial(addresses, { signal });
   }
   async function openStream(member: Member, connection: Connection): Promise<void> {
@@ -138,12 +146,12 @@ export function createMembers(options: MembersOptions): Members {
     member.link.attach(stream);
     options.onOpen(connection);
   }
-  /** What waits is old by the time of the next try: its senders repeat what still matters. */
+  /** The member may only be busy, so frames keep waiting for a while. Jitter keeps a crowd from returning at once. */
   function backOff(member: Member): void {
     member.backoffMs = Math.min(limits.dialBackoffMsMax,
       Math.max(limits.dialBackoffMsMin, member.backoffMs * 2));
-    member.retryAtMs = performance.now() + member.backoffMs;
-    member.link.clear();
+    member.retryAtMs = performance.now() + member.backoffMs * (1 + Math.random()) / 2;
+    if (performance.now() - member.queuedAtMs > connectionLimits.queuedWhileDiallingMs) member.link.clear();
   }
   function opened(member: Member, connection: Connection): void {
     const surplus = connectionsOf(member).length > limits.connectionsPerPeerMax;
@@ -151,10 +159,12 @@ export function createMembers(options: MembersOptions): Members {
     // The acceptor waits for the dialler's stream; `tend` steps in if none comes.
     if (connection.direction === 'outbound' && !member.connecting) ensure(member);
   }
-  /** Above the limit, links that are not part of the mesh go, the longest unused first. */
+  /** Above the limit, idle links that are not part of the mesh go, the longest unused first. */
   function prune(): void {
     const connected = [...members.values()].filter((member) => member.link.isOpen());
-    const idle = connected.filter(({ kept }) => !kept).sort((a, b) => b.idleTicks - a.idleTicks);
+    const idle = connected
+      .filter(({ pinned, idleTicks }) => !pinned && idleTicks * limits.linkTendMs > connectionLimits.idleMs)
+      .sort((a, b) => b.idleTicks - a.idleTicks);
     for (const member of idle.slice(0, Math.max(0, connected.length - limits.connectionsMax))) {
       for (const connection of connectionsOf(member)) hangUp(connection);
     }
@@ -165,13 +175,14 @@ export function createMembers(options: MembersOptions): Members {
       const others = list.filter(({ id }) => id !== options.self);
       const wanted = new Map(others.map((member) => [member.id, member]));
       for (const member of [...members.values()]) if (!wanted.has(member.id)) remove(member);
-      const kept = meshOf(options.self, [...wanted.keys()]);
+      const kept = meshOf(options.self, [...wanted.keys()]), keeping = meshOf(options.self, [...wanted.keys()], -1);
       for (const entry of wanted.values()) {
         if (!members.has(entry.id)) add(entry);
         const member = members.get(entry.id);
         if (member === undefined) continue;
         member.addresses = entry.addresses;
         member.kept = kept.has(entry.id);
+        member.pinned = member.kept || keeping.has(entry.id) || entry.voter === true;
         if (member.kept) ensure(member);
       }
     },
@@ -182,6 +193,7 @@ export function createMembers(options: MembersOptions): Members {
         return;
       }
       member.idleTicks = 0;
+      if (member.link.queued === 0) member.queuedAtMs = performance.now();
       member.link.send(frame);
       ensure(member);
     },
@@ -192,7 +204,7 @@ export function createMembers(options: MembersOptions): Members {
     connectionClosed(connection) {
       const member = members.get(connection.remotePeer.toString());
       if (member === undefined || connectionsOf(member).length > 0) return;
-      member.link.clear();
+      if (!member.connecting) member.link.clear();
       if (member.retryAtMs < performance.now()) backOff(member);
       options.onDisconnected(member.id);
     },
@@ -215,6 +227,12 @@ export function createMembers(options: MembersOptions): Members {
   };
 }
 
+/** Whether a dial failed because nothing listens at any of the addresses. */
+function isDown(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isDown);
+  return /ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/.test(String(error));
+}
+
 /** Closes in good order what was sent, or at once if the other end does not go along. */
 export function hangUp(connection: Connection): void {
   connection.close({ signal: AbortSignal.timeout(limits.hangUpMs) }).catch((error: unknown) => {
@@ -225,14 +243,15 @@ export function hangUp(connection: Connection): void {
 /**
  * Whom a peer keeps links to: everyone in a small cluster; else the members at distances 1, 2, 4, … ahead on
  * the ring of sorted ids, so that some log2(n) links a peer connect any two by some log2(n) hops.
+ * With `direction` -1: the members that keep a link to this peer.
  */
-export function meshOf(self: PeerId, others: readonly string[]): ReadonlySet<string> {
+export function meshOf(self: PeerId, others: readonly string[], direction: 1 | -1 = 1): ReadonlySet<string> {
   if (others.length < limits.fullMeshMembersMax) return new Set(others);
   const ring = [self, ...others].sort();
   const at = ring.indexOf(self);
   const mesh = new Set<string>();
   for (let distance = 1; distance < ring.length; distance *= 2) {
-    const next = ring[(at + distance) % ring.length];
+    const next = ring.at((at + direction * distance) % ring.length);
     if (next !== undefined) mesh.add(next);
   }
   return mesh;

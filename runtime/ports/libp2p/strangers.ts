@@ -29,6 +29,11 @@ export interface Strangers {
   connectionClosed(connection: Connection): void;
   /** This stranger was dialled by us: it is our door. */
   dialled(connection: Connection): void;
+  /**
+   * For a stranger that this peer dialled: resolves once it is a member or is gone. It may admit this peer, and
+   * open members' streams, a moment before the news of that arrives.
+   */
+  decided(connection: Connection): Promise<void>;
   streamOpened(stream: Stream, connection: Connection): void;
   send(to: PeerId, frame: Uint8Array): void;
   /** Members may have become strangers' equals: those are left alone from now on. */
@@ -37,7 +42,10 @@ export interface Strangers {
   close(): void;
 }
 
-interface Visit { readonly sinceMs: number; lastMs: number; spoke: boolean; door: boolean }
+interface Visit {
+  readonly sinceMs: number; lastMs: number; spoke: boolean; door: boolean;
+  readonly ended: PromiseWithResolvers<void>;
+}
 interface Talk { readonly link: Link; opening: boolean }
 
 export function createStrangers(options: StrangersOptions): Strangers {
@@ -83,6 +91,10 @@ export function createStrangers(options: StrangersOptions): Strangers {
       connection.abort(error instanceof Error ? error : new Error(String(error)));
     }
   }
+  function endVisit(connection: Connection): void {
+    visits.get(connection)?.ended.resolve();
+    visits.delete(connection);
+  }
   function overdue(visit: Visit, nowMs: number): boolean {
     const silenceMsMax = visit.spoke || visit.door ? limits.joinSilenceMsMax : limits.strangerSilenceMsMax;
     return nowMs - visit.lastMs > silenceMsMax || nowMs - visit.sinceMs > limits.joinDurationMsMax;
@@ -92,11 +104,12 @@ export function createStrangers(options: StrangersOptions): Strangers {
     connectionOpened(connection) {
       if (visits.size >= limits.strangersMax) return hangUp(connection);
       const nowMs = performance.now();
-      visits.set(connection, { sinceMs: nowMs, lastMs: nowMs, spoke: false, door: false });
+      const ended = Promise.withResolvers<void>();
+      visits.set(connection, { sinceMs: nowMs, lastMs: nowMs, spoke: false, door: false, ended });
     },
     connectionClosed(connection) {
       const visit = visits.get(connection);
-      visits.delete(connection);
+      endVisit(connection);
       const peer = idOf(connection.remotePeer);
       if (options.connectionsOf(peer).length > 0) return;
       talks.get(peer)?.link.close();
@@ -108,6 +121,10 @@ export function createStrangers(options: StrangersOptions): Strangers {
     dialled(connection) {
       const visit = visits.get(connection);
       if (visit !== undefined) visit.door = true;
+    },
+    async decided(connection) {
+      const visit = visits.get(connection);
+      if (visit?.door === true) await visit.ended.promise;
     },
     streamOpened(stream, connection) {
       talkWith(idOf(connection.remotePeer)).link.attach(stream);
@@ -126,7 +143,7 @@ export function createStrangers(options: StrangersOptions): Strangers {
     },
     membersChanged() {
       for (const connection of [...visits.keys()]) {
-        if (options.isMember(connection.remotePeer)) visits.delete(connection);
+        if (options.isMember(connection.remotePeer)) endVisit(connection);
       }
     },
     tend() {

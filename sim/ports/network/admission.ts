@@ -1,5 +1,5 @@
 // The real adapter's limits on incoming connections. A peer works through its handshakes one at a time. When too
-// many are pending, callers other than voters are turned away and dial again; their messages wait meanwhile.
+// many are pending, callers other than voters wait for their turn, and so do their messages.
 
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
 
