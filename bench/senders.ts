@@ -27,11 +27,15 @@ export async function benchSenders(): Promise<void> {
   if (lost > 0) process.exitCode = 1;
 }
 
+/** Each sender sends one message a round until all are connected, and for `rounds` more. */
 export async function fanIn(size: number, rounds: number): Promise<FanIn> {
-  let received = 0, disconnects = 0, connectMs = 0;
-  const receiver = await open(({ type }) => {
-    if (type === 'message') received += 1;
-    if (type === 'disconnected') disconnects += 1;
+  let received = 0, disconnects = 0, connectMs = 0, sent = 0;
+  const heard = new Set<string>();
+  const receiver = await open((event) => {
+    if (event.type === 'disconnected') disconnects += 1;
+    if (event.type !== 'message') return;
+    received += 1;
+    heard.add(event.from);
   });
   const senders: Network[] = [];
   const dropped = (): number => senders.reduce((sum, sender) => sum + sender.stats().dropped, 0);
@@ -40,13 +44,18 @@ export async function fanIn(size: number, rounds: number): Promise<FanIn> {
     receiver.setMembers(senders.map(memberOf));
     for (const sender of senders) sender.setMembers([memberOf(receiver)]);
     const startMs = performance.now();
-    for (let round = 1; round <= rounds; round += 1) {
-      if (round > 1) await sleep(betweenRoundsMs);
+    const sendRound = async (): Promise<void> => {
       for (const sender of senders) sender.send(receiver.peerId, new Uint8Array(200));
-      await until(`the messages of round ${round}`, () => received + dropped() >= round * size, patienceMs);
-      if (round === 1) connectMs = performance.now() - startMs;
+      sent += size;
+      await sleep(betweenRoundsMs);
+    };
+    while (heard.size < size && connectMs < patienceMs) {
+      await sendRound();
+      connectMs = performance.now() - startMs;
     }
-    return { sent: rounds * size, lost: rounds * size - received, disconnects, connectMs };
+    for (let round = 0; round < rounds; round += 1) await sendRound();
+    await until('the last messages', () => received + dropped() >= sent, patienceMs);
+    return { sent, lost: sent - received, disconnects, connectMs };
   } finally {
     await Promise.all([receiver, ...senders].map((network) => network.close()));
   }

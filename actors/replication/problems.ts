@@ -9,7 +9,7 @@ import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'ProcessRuntime';
+    | 'QuorumInOneDomain' | 'ProcessRuntime' | 'Pressure';
   readonly message: string;
 }
 
@@ -42,7 +42,12 @@ function ofMember(state: State, member: MemberStatus, livenessOf: LivenessOf): P
       + 'If this lasts, check its log, disk and network.';
     return { reason: 'Behind', message };
   }
-  return beat?.ready === false ? { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` } : null;
+  if (beat?.ready === false) return { reason: 'NotReady', message: `${name} is not ready: ${beat.reason}.` };
+  const pressure = nodeOf(state, name)?.status?.conditions
+    ?.find(({ type, status }) => type.endsWith('Pressure') && status === 'True');
+  if (pressure === undefined) return null;
+  const message = `${name} reports ${pressure.type} and may evict pods. See \`kubectl describe node ${name}\`.`;
+  return { reason: 'Pressure', message };
 }
 
 function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly MemberStatus[]): Problem {

@@ -1,15 +1,20 @@
 // Oracles of what truly runs, judged from the simulated machines and not from what the API says.
 
-import { objectKey } from '../../cluster/ids.ts';
+import { nodeName, objectKey } from '../../cluster/ids.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../cluster/ports.ts';
-import { get } from '../../cluster/state/query.ts';
+import { get, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Report } from './oracle.ts';
 import { isOver } from './phases.ts';
 
 export interface ContainersOracle {
+  /**
+   * A peer that restarted without a quorum asks for this container to start. It can't know what happened after its
+   * state was stored, so whether the pod is over is judged by that state.
+   */
+  resumes(machine: string, containerId: string, stored: State): void;
   started(machine: string, container: ContainerFact, state: State): void;
   /** It exited, or was removed, or vanished. */
   ended(machine: string, container: ContainerFact): void;
@@ -43,6 +48,8 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
   /** By container: when it was started lately, oldest first. */
   const starts = new Map<string, { readonly machine: string; readonly atMs: number[] }>();
 
+  const resumed = new Map<string, ReadonlySet<string>>();
+
   /** Kubernetes, "Init Containers": one after the other, each until it succeeds, and then the rest. */
   function checkTurn(machine: string, { id, pod: { uid }, name }: ContainerFact, object: Pod | null): void {
     const { initContainers = [], containers = [] } = object?.spec ?? {};
@@ -72,6 +79,10 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
   }
 
   return {
+    resumes(machine, containerId, stored) {
+      const unfinished = podsOnNode(stored, nodeName(machine)).filter((pod) => !isOver(pod));
+      resumed.set(`${machine}/${containerId}`, new Set(unfinished.map(({ metadata }) => metadata.uid)));
+    },
     started(machine, container, state) {
       const { pod, name, id } = container;
       const key = `${pod.uid}/${name}`, other = live.get(key);
@@ -87,7 +98,7 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
         return;
       }
       const earlier = ran.get(key), object = podOf(state, container);
-      if (object !== null && isOver(object)) {
+      if (object !== null && isOver(object) && !resumed.get(`${machine}/${id}`)?.has(pod.uid)) {
         report('over-is-final', `${id} starts on ${machine}, and its pod is over: ${object.status?.phase}`);
       }
       if (earlier !== undefined && object?.spec.restartPolicy === 'Never') {

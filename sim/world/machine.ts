@@ -315,6 +315,9 @@ function called(port: ContainersPort, world: MachineWorld, machine: Machine): Co
     ...port,
     call(op, call) {
       if (machine.life !== null) world.checker().called(machine.name, call, machine.life.peer.state());
+      if (call.call === 'start-container' && machine.life?.peer.phase() === 'following') {
+        world.checker().containers.resumes(machine.name, call.id, machine.life.peer.state());
+      }
       port.call(op, call);
     },
   };

@@ -28,7 +28,7 @@ async function start(key) {
 }
 
 test('100 members that call one peer at once lose no message', async () => {
-  assert.is((await fanIn(100, 2)).lost, 0);
+  assert.is((await fanIn(100, 1)).lost, 0);
 });
 
 test('a voter gets a handshake when others have taken theirs', async () => {

@@ -143,6 +143,7 @@ export function createMembers(options: MembersOptions): Members {
     }
   }
   function attach(member: Member, stream: Stream, connection: Connection): void {
+    member.idleTicks = 0;
     member.link.attach(stream);
     options.onOpen(connection);
   }
