@@ -1,30 +1,104 @@
-// What `npm pack` makes: the command starts, also behind a link, and the simulator runs from it.
+// Installs the package outside the checkout, from a git URL and from a tarball, and runs it. Needs npm's registry.
 
-import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { installedDescriptions } from '../../runtime/descriptions.ts';
+import { until } from './cluster.ts';
 
-const run = promisify(execFile), root = new URL('../..', import.meta.url).pathname;
+const root = join(import.meta.dirname, '..', '..');
+const dir = mkdtempSync(join(tmpdir(), 'shoal-package-')), source = join(dir, 'source');
+const env = {
+  ...process.env, PATH: [dirname(process.execPath), process.env['PATH']].join(delimiter),
+  npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false',
+};
+const run = async (cwd, program, ...args) => (await promisify(execFile)(program, args, { cwd, env })).stdout;
 
-test('the package runs', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-package-'));
+// `shoal dev --hello` uses fixed ports, so it gets a network namespace of its own.
+const unshare = ['--net', ...process.getuid() === 0 ? [] : ['--map-root-user']];
+const canIsolate = spawnSync('unshare', [...unshare, 'ip', 'link', 'set', 'lo', 'up']).status === 0;
+
+async function assertServesHello(shoal, cwd) {
+  if (!canIsolate) return console.log('skipped `shoal dev --hello`: this user can\'t create a network namespace');
+  const script = 'ip link set lo up && exec "$0" dev --hello --peers 2 --runtime process';
+  const dev = spawn('unshare', [...unshare, 'sh', '-c', script, shoal], { cwd, env }), exited = once(dev, 'exit');
+  let output = '';
+  for (const stream of [dev.stdout, dev.stderr]) stream.on('data', (data) => { output += data; });
   try {
-    await run('npm', ['pack', '--pack-destination', dir], { cwd: root });
-    const [archive = ''] = readdirSync(dir);
-    await run('tar', ['xzf', archive], { cwd: dir });
-    symlinkSync(join(root, 'node_modules'), join(dir, 'package', 'node_modules'));
-    symlinkSync(join(dir, 'package', 'runtime', 'cli', 'shoal'), join(dir, 'shoal'));
-    const path = [dirname(process.execPath), process.env['PATH']].join(delimiter);
-    const shoal = async (...words: string[]): Promise<string> =>
-      (await run(join(dir, 'shoal'), words, { cwd: dir, env: { ...process.env, PATH: path } })).stdout;
-    assert.match(await shoal('--version'), /^v\d+\.\d+\.\d+\n$/);
-    assert.match(await shoal('sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
+    await until('shoal dev is up', () => output.includes('Ctrl-C') || dev.exitCode !== null, 180_000);
+    assert.match(output, 'Hello from hello-');
   } finally {
-    rmSync(dir, { recursive: true });
+    dev.kill();
+    await exited;
+  }
+}
+
+test.before(async () => {
+  // A repository with the working tree as it is, committed or not.
+  const generated = ['.git', 'node_modules', 'dist', '.shoal', '.sim'].map((name) => join(root, name));
+  cpSync(root, source, { recursive: true, filter: (path) => !generated.includes(path) });
+  await run(source, 'git', 'init');
+  await run(source, 'git', 'add', '--all');
+  await run(source, 'git', '-c', 'user.name=test', '-c', 'user.email=test@example.test', 'commit', '-qm', 'Snapshot');
+  symlinkSync(join(root, 'node_modules'), join(source, 'node_modules'));
+});
+
+test.after(() => rmSync(dir, { recursive: true }));
+
+test('npx in a checkout runs the sources', async () => {
+  assert.match(await run(source, 'npx', '--cache', join(dir, 'npx'), '--offline', 'shoal', '--version'), /^v\d+\.\d+\.\d+$/m);
+  assert.not(existsSync(join(source, 'dist')));
+});
+
+test('a global install from a git URL serves the example', async () => {
+  const prefix = join(dir, 'global'), shoal = join(prefix, 'bin', 'shoal');
+  await run(dir, 'npm', 'install', '--global', '--prefix', prefix, `git+file://${source}`);
+  assert.match(await run(dir, shoal, '--version'), /^v\d+\.\d+\.\d+\n$/);
+  await assertServesHello(shoal, prefix);
+});
+
+const project = join(dir, 'project'), installed = join(project, 'node_modules', '.bin', 'shoal');
+
+test('an install from the tarball serves the example, simulates, and has at most 60 MB of dependencies', async () => {
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{}');
+  const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', dir)).trim();
+  await run(project, 'npm', 'install', join(dir, tarball));
+  await assertServesHello(installed, project);
+  assert.match(await run(project, installed, 'sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
+  const megabytes = async (path) => Number.parseInt(await run(project, 'du', '-sk', path), 10) * 1024 / 1e6;
+  const all = await megabytes('node_modules');
+  const dependencies = all - await megabytes('node_modules/shoal') + await megabytes('node_modules/shoal/dist/vendor');
+  console.log(`FIGURE package: ${all.toFixed(0)} MB installed, ${dependencies.toFixed(0)} MB of it dependencies`);
+  assert.ok(dependencies <= 60);
+});
+
+test('the package has the API descriptions, and modules at their released paths', async () => {
+  const definition = 'io.k8s.api.core.v1.Pod';
+  const output = await run(project, 'node', '--input-type=module', '--eval', `
+    import { installedDescriptions } from 'shoal/dist/runtime/descriptions.js';
+    import { quantityMilli } from 'shoal/dist/cluster/api/quantity.js';
+    console.log(JSON.stringify([installedDescriptions().of('${definition}'), quantityMilli('2')]));`);
+  assert.equal(JSON.parse(output), [installedDescriptions().of(definition), 2_000]);
+});
+
+test('an old Node gets one sentence', () => {
+  writeFileSync(join(dir, 'node'), '#!/bin/sh\necho v18.19.0\n', { mode: 0o755 });
+  const { status, stderr } = spawnSync(installed, ['status'], { env: { PATH: dir + delimiter + env.PATH } });
+  assert.is(status, 1);
+  assert.is(String(stderr), 'shoal: needs Node 24 or newer, but found v18.19.0; get it from https://nodejs.org\n');
+});
+
+test('bash completes commands, flags and their values', async () => {
+  const script = 'source <("$0" completion bash); COMP_WORDS=("$0" "$@"); COMP_CWORD=$#; _shoal "$0"; echo "${COMPREPLY[@]}"';
+  const cases = { 'certs r': 'renew rotate', 'start --tls': '--tls-san', 'dev --runtime p': 'process', 'sim shr': 'shrink' };
+  for (const [line, expected] of Object.entries(cases)) {
+    assert.is(await run(project, 'bash', '-c', script, installed, ...line.split(' ')), `${expected}\n`);
   }
 });
 

@@ -24,7 +24,7 @@ export interface LaunchInput {
   readonly name: string;
 }
 
-interface LaunchContext extends LaunchInput {
+export interface LaunchContext extends LaunchInput {
   /** Fixed for the whole launch, so that a repeated create call finds the same container. */
   readonly attempt: number;
   readonly image: string;

@@ -26,7 +26,7 @@ export interface ProbeInput {
   readonly eager: boolean;
 }
 
-interface ProbeContext extends ProbeInput {
+export interface ProbeContext extends ProbeInput {
   /** Consecutive results. One of the two is always 0. */
   readonly successes: number;
   readonly failures: number;
