@@ -7,6 +7,7 @@
 import { objectKey, peerId } from '../../cluster/ids.ts';
 import type { PeerId, RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
+import { containerLogLimits } from '../../cluster/limits/container-logs.ts';
 import { failure } from '../../cluster/protocol/status.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { ApiResponse, LogsRequest } from '../../cluster/protocol/request.ts';
@@ -133,8 +134,12 @@ export function createLogStreams(core: Core, hooks: StreamHooks): LogStreams {
       return;
     }
     begin(reading);
-    if (error !== null) core.ports.clients.chunk(id, `shoal: the log stream broke: ${error}\n`);
-    core.ports.clients.end(id);
+    if (error === null) core.ports.clients.end(id);
+    else {
+      core.ports.clients.chunk(id, `shoal: the log stream broke: ${error}\n`);
+      // A clean end would let kubectl exit with status 0 on half a log.
+      core.arm(`logs/${id}`, containerLogLimits.breakOffMs, () => core.ports.clients.breakOff(id));
+    }
     hooks.ended(id);
   }
 

@@ -10,4 +10,6 @@ export const containerLogLimits = {
   pollRecordsMin: 16,
   /** Time that followers get for a container's last lines before it is removed. */
   drainMs: 2_000,
+  /** Time that a client gets to receive the reason before its broken stream is reset. */
+  breakOffMs: 250,
 } as const;

@@ -5,6 +5,8 @@
  * What they create outlives the peer; what they keep in memory doesn't outlive a reboot.
  */
 export interface VolumesPort {
+  /** The node's containers don't read /etc/hosts or /etc/resolv.conf, so a pod without volumes needs no call. */
+  readonly skipsEtcFiles?: boolean;
   call(op: string, call: VolumeCall): void;
 }
 

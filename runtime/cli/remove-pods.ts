@@ -8,8 +8,9 @@ import { openContainers } from '../ports/containers.ts';
 import { createNetworkIdentity } from '../ports/libp2p.ts';
 import { removeTable, tableName } from '../ports/nftables.ts';
 import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
+import { removePodVolumes } from '../ports/volumes.ts';
 
-/** Resolves to false if containers may be left. */
+/** Resolves to false if containers or their volumes may be left. */
 export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
   const settings = readSettings(dir);
   if (settings === null || !existsSync(join(dir, 'identity.key'))) return true;
@@ -39,6 +40,7 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   } else if (found.type === 'runtime-failed') {
     log(`its containers can't be listed: ${found.failure.message}`);
   }
+  isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
   return isClean;
 }

@@ -55,13 +55,14 @@ export function createVolumes(options: VolumesOptions): VolumesPort {
   };
 }
 
-/** Tears down every pod of a stopped peer whose containers are gone. Claims keep their data. */
-export async function removePodVolumes(options: NodeStorageOptions): Promise<void> {
+/** Tears down every pod of a stopped peer whose containers are gone. Resolves to false if something is left. */
+export async function removePodVolumes(options: NodeStorageOptions): Promise<boolean> {
   const storage = openNodeStorage(options);
   for (const pod of await listPods(storage)) {
     await tearDownPod(storage, pod)
       .catch((error: Error) => options.log(`can't remove the volumes of pod ${pod}: ${error.message}`));
   }
+  return (await listPods(storage)).length === 0;
 }
 
 async function perform(storage: NodeStorage, call: VolumeCall): Promise<VolumeResult> {

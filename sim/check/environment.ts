@@ -27,12 +27,14 @@ export function createEnvironmentOracle(report: Report): EnvironmentOracle {
   return {
     called(machine, call, state) {
       if (call.call !== 'create-container') return;
-      const { pod: { namespace, name, uid }, name: container, env } = call.container;
+      const { pod: { namespace, name, uid }, name: container, env, mounts } = call.container;
       const pod = get<Pod>(state, objectKey(resources.pods, namespace, name));
       const spec = [...pod?.spec.initContainers ?? [], ...pod?.spec.containers ?? []]
         .find((each) => each.name === container);
       if (spec === undefined || pod?.metadata.uid !== uid) return;
       const wanted = wantedBy(spec, namespace, state);
+      // Mounts are prepared after the environment is read, and its sources may have changed since.
+      if (mounts !== undefined && (spec.envFrom !== undefined || spec.env?.some(({ valueFrom }) => valueFrom))) return;
       const given = new Map(env.map((one) => [one.name, one.value]));
       const say = (what: string): void =>
         report('environment-as-told', `${machine} makes ${container} of ${namespace}/${name} ${what}`);

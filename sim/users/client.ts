@@ -191,7 +191,9 @@ export function createUserClient(world: World, name: string, random: Random): Us
       let text = '';
       const headersOfStream = { accept: 'application/json' };
       world.request(pick(), { method: 'GET', path, query, headers: headersOfStream, body: null }, {
-        answer: none, broken: none,
+        answer: none,
+        // What arrived before a break is still checked.
+        broken: () => whole(text),
         chunk(part) { text += part; },
         end() { whole(text); },
       });

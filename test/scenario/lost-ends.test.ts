@@ -33,7 +33,7 @@ function ask(subresource: string, query: string, headers: Readonly<Record<string
       flowEnd: (_, { type }) => { end = type === 'exited' ? 'whole' : type; },
     });
     scene.until(`an end of ${what}`, () => end !== '', patienceMs);
-    return end === 'whole' && !text.includes('the log stream broke') ? text : '';
+    return end === 'whole' ? text : '';
   }
   const whole = read('the first request');
   assert.is.not(whole, '');

@@ -6,6 +6,9 @@ import type { PeerServices } from '../../../services.ts';
 
 export const hasVolumesPort = ({ host }: PeerServices): boolean => host?.ports.volumes !== undefined;
 
+export const writesEtcFiles = ({ host }: PeerServices): boolean =>
+  host?.ports.dns !== undefined && host.ports.volumes !== undefined && host.ports.volumes.skipsEtcFiles !== true;
+
 export function callVolumes({ host }: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
   if (host?.ports.volumes === undefined) return done({ ok: false, message: 'this peer has no volumes port' });
   const op = host.expect('volumes', volumeLimits.callTimeoutMs,

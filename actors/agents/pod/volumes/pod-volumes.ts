@@ -7,7 +7,7 @@ import type { Recorder } from '../../../recorder.ts';
 import { startRoot } from '../../../root.ts';
 import type { PeerServices } from '../../../services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
-import { callEach } from './calls.ts';
+import { callEach, writesEtcFiles } from './calls.ts';
 import { syncMachine } from './sync-machine.ts';
 import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
@@ -69,7 +69,7 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
       fail(volume.name, result.error);
       return [];
     });
-    if (podIP === undefined) return volumes;
+    if (podIP === undefined || !writesEtcFiles(services)) return volumes;
     const dns = nodeDns(services);
     return dns === null ? volumes : [...volumes, ...wantedEtcFiles(pod, podIP, dns, warnOnce)];
   }

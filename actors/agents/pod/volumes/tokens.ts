@@ -26,6 +26,11 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
 
   return (pod, volume, { audience = '', expirationSeconds = defaultTokenSeconds }) => {
     const state = services.state();
+    const key = keyRingOf(state)?.signing;
+    if (key === undefined) {
+      warn('MissingTokenKeys', 'this cluster has no signing keys, so the pod has no token');
+      return null;
+    }
     const account = get<ServiceAccount>(state, accountKey(pod));
     if (account === null) {
       const missing = `serviceaccount "${accountName(pod)}" not found`;
@@ -35,8 +40,6 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
       return null;
     }
     if (isApiAccessVolume(volume) && optedOutAfterAdmission(pod, account)) return null;
-    const key = keyRingOf(state)?.signing;
-    if (key === undefined) return { error: 'failed to fetch token: the cluster has no token keys yet' };
 
     const id = `${expirationSeconds} ${audience}`;
     const last = issued.get(id);

@@ -6,8 +6,7 @@ import type { ContainerSpec } from '../../../../cluster/ports.ts';
 import type { Concerns } from '../../../../cluster/state/concerns.ts';
 import type { Recorder } from '../../../recorder.ts';
 import type { PeerServices, RuntimeResult } from '../../../services.ts';
-import { nodeDns } from '../../dns/node-dns.ts';
-import { callEach, callVolumes, hasVolumesPort } from './calls.ts';
+import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
 import { planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
 import { createPodVolumes } from './pod-volumes.ts';
@@ -39,7 +38,6 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder):
   /** Without the port, a pod runs without its automatic token rather than not at all. */
   const needsVolumes = (pod: Pod): boolean =>
     mountedVolumes(pod).some((volume) => hasVolumesPort(services) || !isApiAccessVolume(volume));
-  const writesEtcFiles = (): boolean => hasVolumesPort(services) && nodeDns(services) !== null;
 
   function volumesOf(pod: Pod): PodVolumes {
     const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod);
@@ -83,11 +81,11 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder):
     setUp(pod, ready) {
       if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready);
       // An adopted pod's resolv.conf has to stay current too.
-      if (pod.status?.podIP !== undefined && writesEtcFiles()) volumesOf(pod).changed();
+      if (pod.status?.podIP !== undefined && writesEtcFiles(services)) volumesOf(pod).changed();
       ready();
     },
     createContainer(pod, podIP, spec, done) {
-      if (!needsVolumes(pod) && !writesEtcFiles()) {
+      if (!needsVolumes(pod) && !writesEtcFiles(services)) {
         return services.runtime({ call: 'create-container', container: spec }, done);
       }
       const volumes = volumesOf(pod);

@@ -1,6 +1,8 @@
 // projected: ConfigMaps, Secrets, pod fields and ServiceAccount tokens in one directory, kept in memory.
 
+import { keyRingOf } from '../../../../../cluster/api/access/keys.ts';
 import type { Pod } from '../../../../../cluster/objects/types.ts';
+import { isApiAccessVolume } from '../../../../../cluster/objects/volumes.ts';
 import type { Projection, TokenProjection } from '../../../../../cluster/objects/volumes.ts';
 import { configMapFiles } from './config-map.ts';
 import { downwardFiles } from './downward-api.ts';
@@ -11,7 +13,9 @@ import type { VolumeContext, VolumeType } from './volume-type.ts';
 
 export const projected: VolumeType<'projected'> = ({ sources = [], defaultMode }, context) => {
   const groups: (readonly ProjectedFile[])[] = [];
-  for (const source of sources) {
+  // A pod copied into a simulated cluster brings its token volume, but finds neither keys nor a CA there.
+  const staysEmpty = isApiAccessVolume(context.volume) && keyRingOf(context.state) === null;
+  for (const source of staysEmpty ? [] : sources) {
     const files = filesOf(source, context);
     if ('error' in files) return files;
     groups.push(files);
