@@ -3,8 +3,8 @@
 //
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
 
-import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { availableParallelism, release, totalmem } from 'node:os';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { release } from 'node:os';
 import { join } from 'node:path';
 import { versionInfo } from '../cluster/api/model/version.ts';
 import { nodeName } from '../cluster/ids.ts';
@@ -33,6 +33,9 @@ import { openDisk } from './ports/disk.ts';
 import { createDns, loopbackDnsAddress } from './ports/dns.ts';
 import { createNetwork } from './ports/libp2p.ts';
 import { machineIds } from './ports/machine.ts';
+import { nodeCapacity } from './node-resources.ts';
+import { protectFromOomKiller } from './ports/oom-score.ts';
+import { createPressure } from './ports/pressure.ts';
 import { createProbes } from './ports/probes.ts';
 import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
@@ -54,6 +57,7 @@ export interface RunningPeer {
 export async function startPeer(dir: string, given: Settings,
   log: (line: string) => void): Promise<RunningPeer> {
   countBuffersWithHeap();
+  protectFromOomKiller();
   const events = createInbox(), audit = openAudit(given.audit, log);
   const { encryptionKeyFile: keyFile } = given;
   const disk = await openDisk(dir, events.deliver, keyFile === null ? {} : { keyFile });
@@ -76,9 +80,12 @@ export async function startPeer(dir: string, given: Settings,
   const dns = createDns({ deliver: events.deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
   traffic.onGateway(dns.setAddress);
+  const pressure = createPressure({
+    dir, storage: containers.storage, thresholds: settings.evictionHard, deliver: events.deliver,
+  });
   const ports: Ports = {
     podNetwork: traffic,
-    dns, probes,
+    dns, probes, pressure,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
   };
@@ -210,10 +217,7 @@ function peerConfig(dir: string, settings: Settings,
     process: processFigures,
     name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,
     version: versionInfo.gitVersion,
-    capacity: {
-      cpuMilli: Math.min(settings.cpuMilli, availableParallelism() * 1000),
-      memoryBytes: Math.min(settings.memoryBytes, totalmem()),
-      pods: 110, ephemeralStorageBytes: diskBytes(dir) },
+    capacity: nodeCapacity(dir, settings),
     labels: {
       'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
     },
@@ -227,12 +231,6 @@ function peerConfig(dir: string, settings: Settings,
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
   };
-}
-
-/** Of the file system that the peer lives on. */
-function diskBytes(dir: string): number {
-  const { blocks, bsize } = statfsSync(dir);
-  return blocks * bsize;
 }
 
 function osImage(): string {

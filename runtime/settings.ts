@@ -7,6 +7,7 @@ import {
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { NetworkConfig } from '../cluster/objects/network-config.ts';
+import type { Thresholds } from '../cluster/ports/pressure.ts';
 
 
 export type RuntimeChoice = 'auto' | 'docker' | 'process';
@@ -28,6 +29,9 @@ export interface Settings {
   readonly engine: string | null;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
+  /** What these two leave out keeps its default. */
+  readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
+  readonly evictionHard?: Thresholds | undefined;
   /** Set until the peer's own disk knows that it is a member. */
   readonly join: { readonly address: string; readonly token: string } | null;
   readonly membership: Membership;

@@ -60,6 +60,8 @@ export interface ActorClock {
 export interface NodeCapacity {
   readonly cpuMilli: number; readonly memoryBytes: number; readonly pods: number;
   readonly ephemeralStorageBytes?: number;
+  /** Kept for the peer and the system, on top of the amounts above. It counts as capacity but isn't allocatable. */
+  readonly reserved?: { readonly cpuMilli: number; readonly memoryBytes: number };
   /** Further resources as quantities, such as `nvidia.com/gpu`. */
   readonly extended?: Readonly<Record<string, string>>;
 }

@@ -11,9 +11,18 @@ export type PressureSignal =
   | 'memory.available' | 'pid.available'
   | 'nodefs.available' | 'nodefs.inodesFree' | 'imagefs.available' | 'imagefs.inodesFree';
 
+/** An amount, a share of the capacity, or the smaller of the two. */
+export interface Threshold {
+  readonly amount?: number;
+  readonly percent?: number;
+}
+
+export type Thresholds = Readonly<Partial<Record<PressureSignal, Threshold>>>;
+
 export interface Supply {
   readonly available: number;
-  readonly capacity: number;
+  /** The node is under pressure when less than this is available. */
+  readonly threshold: number;
 }
 
 export interface PressureReading {

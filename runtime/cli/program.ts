@@ -18,6 +18,7 @@ import { addNetworkFlags } from './network-flags.ts';
 import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
+import { evictionHard, systemReserved } from './resource-flags.ts';
 
 const program = new Command('shoal')
   .description('Kubernetes without a master: every machine runs the same peer')
@@ -48,6 +49,8 @@ function peerFlags(command: Command): Command {
     .option('--tls-san <name>', 'an extra DNS name or IP address for the API\'s certificate; repeatable', tlsSans)
     .option('--cpu <quantity>', 'what pods may request in all: 4, 1500m (default: all cores)', milli)
     .option('--memory <quantity>', 'what pods may request in all: 8Gi (default: all)', bytes)
+    .option('--system-reserved <list>', 'kept free of pod requests (default: cpu=100m,memory=512Mi)', systemReserved)
+    .option('--eviction-hard <list>', 'when to evict pods: "memory.available<500Mi,nodefs.available<5%"', evictionHard)
     .option('--encryption-key-file <file>',
       'the keys that its data is encrypted with (default: disk.key in --dir)')
     .addOption(new Option('--runtime <name>', 'what runs containers (default: auto)')

@@ -30,6 +30,8 @@ export interface StartFlags extends NetworkFlags {
   readonly tlsSan?: readonly string[];
   readonly cpu?: number;
   readonly memory?: number;
+  readonly systemReserved?: Settings['systemReserved'];
+  readonly evictionHard?: Settings['evictionHard'];
   readonly runtime?: RuntimeChoice;
   readonly encryptionKeyFile?: string;
   readonly schedulerPolicy?: string;
@@ -67,6 +69,8 @@ function merged(flags: StartFlags, through: Settings['join']): Settings {
     tlsSans: flags.tlsSan ?? known.tlsSans ?? [],
     cpuMilli: flags.cpu ?? known.cpuMilli,
     memoryBytes: flags.memory ?? known.memoryBytes,
+    systemReserved: flags.systemReserved ?? known.systemReserved,
+    evictionHard: flags.evictionHard ?? known.evictionHard,
     runtime: flags.runtime ?? known.runtime,
     engine: known.engine,
     network: networkSettings(flags, known, through !== null),

@@ -1,13 +1,17 @@
 // Chooses the container runtime: Docker where an engine answers, else the embedded one.
 
+import Dockerode from 'dockerode';
 import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
 import type { RuntimeChoice } from '../settings.ts';
-import { createDockerRuntime, probeDocker } from './docker.ts';
+import { createDockerRuntime } from './docker.ts';
 import { builtinImages } from './image/archive.ts';
 import { createProcessRuntime } from './process.ts';
 import type { Traffic } from './traffic.ts';
 import { installTiny } from './image/install.ts';
 import type { EngineFiles } from './volumes/node-storage.ts';
+import { selectEngine } from './docker/discovery.ts';
+import type { RuntimeStorage } from './pressure.ts';
+import { dockerStorage, processStorage } from './runtime-storage.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -29,6 +33,7 @@ export type Containers = ContainersPort & {
   /** Null: none is used. */
   readonly engine: string | null;
   readonly files?: EngineFiles;
+  readonly storage: RuntimeStorage;
   close(): Promise<void>;
 };
 
@@ -38,21 +43,25 @@ export type Containers = ContainersPort & {
  */
 export async function openContainers(options: ContainersOptions): Promise<Containers> {
   const { choice, owner, dir, hostIP, deliver, log } = options;
-  const found = choice === 'process' ? null : await probeDocker();
+  const discovery = choice === 'process' ? { problem: '--runtime process' } : await selectEngine(dir, options.engine !== null);
+  const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
   const engine = found?.version ?? (choice === 'process' ? null : options.engine);
   if (engine !== null) {
     log(found !== null ? `containers run in Docker ${engine}`
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
-        + 'it does (--runtime process does without)');
+        + `it does (--runtime process does without): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
-    return Object.assign(runtime, { version: `docker://${engine}`, engine });
+    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(new Dockerode()), engine });
   }
   if (choice === 'docker') {
-    throw new Error('no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process');
+    throw new Error(`no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process (${problem})`);
   }
-  log('containers run as processes of this machine (no Docker engine is used); '
+  log(`containers run as processes of this machine (no Docker engine is used: ${problem}); `
     + 'they are not isolated from it');
+  if (process.env['SYSTEMD_EXEC_PID'] === String(process.pid)) {
+    log('under systemd, these pods outlive the peer only with KillMode=process, as in examples/shoal.service');
+  }
   const tiny = installTiny(dir);
   const builtins = tiny === null ? {} : Object.fromEntries(builtinImages.map(({ name, entrypoint,
     command }) =>
@@ -60,5 +69,5 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
   const runtime = createProcessRuntime({
     dir, deliver, builtins, hostIP, log,
   });
-  return Object.assign(runtime, { version: 'process://1', engine: null });
+  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir), engine: null });
 }

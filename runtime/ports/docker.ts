@@ -31,6 +31,7 @@ import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
 import type { EngineFiles } from './volumes/node-storage.ts';
+import { allowedScore } from './oom-score.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -180,6 +181,7 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
       ...confined,
       Mounts: [...(spec.mounts ?? []).map(bindMount), ...mount === null ? [] : [mount]],
       Ulimits: openFileLimits(),
+      OomScoreAdj: allowedScore(spec.oomScoreAdj),
       CpuShares: Math.max(2, Math.floor((spec.cpuRequestMilli * 1024) / 1000)),
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },

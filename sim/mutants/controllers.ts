@@ -194,13 +194,13 @@ const kubelet: readonly Mutant[] = [
     what: 'a kubelet that starts again opens its node, in the middle of a maintenance',
     edits: [
       {
-        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored());',
-        replace: 'const op = registrationOp(services, stored(), !registered);',
+        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored(), conditions());',
+        replace: 'const op = registrationOp(services, stored(), conditions(), !registered);',
       },
       {
         file: 'actors/agents/kubelet/registration.ts',
-        find: 'function registrationOp(services: PeerServices, stored: Node | null)',
-        replace: 'function registrationOp(services: PeerServices, stored: Node | null, isFirst = false)',
+        find: 'own: readonly Condition[])',
+        replace: 'own: readonly Condition[], isFirst = false)',
       },
       {
         file: 'actors/agents/kubelet/registration.ts', find: 'status: { ...stored.status, ...status },',

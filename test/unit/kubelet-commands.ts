@@ -5,7 +5,7 @@ import { createOp, keyOf, newborn, updateOp } from '../../cluster/objects/object
 import { resources } from '../../cluster/objects/objects.ts';
 import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
-import type { Condition, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
+import type { KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, resourceName } from '../../cluster/ids.ts';
 import type { ContainersPort, SandboxSpec } from '../../cluster/ports.ts';
 import { get } from '../../cluster/state/query.ts';
@@ -19,9 +19,14 @@ export function kubeletCommands(): (command: TranscriptCommand) => string {
   world.startPeer();
   world.run(100);
   world.story();
+  const reading = { signals: {}, diskBytes: {} };
   return (command) => {
+    if (command.name === 'reading') {
+      Object.assign(reading, { signals: {}, diskBytes: {} }, parse(command.input));
+      return 'ok';
+    }
     if (command.name === 'world') {
-      world = newWorld(command);
+      world = newWorld(command, reading);
       return 'ok';
     }
     const said = perform(world, command);
@@ -29,8 +34,9 @@ export function kubeletCommands(): (command: TranscriptCommand) => string {
   };
 }
 
-function newWorld({ options }: TranscriptCommand): KubeletWorld {
+function newWorld({ options }: TranscriptCommand, reading): KubeletWorld {
   const world = createKubeletWorld({
+    runtime: options['runtime'], reading: options['pressure'] && reading,
     capacity: {
       cpuMilli: Number(options['cpu'] ?? 4000), memoryBytes: Number(options['memory'] ?? 8 * 2 ** 30),
       pods: Number(options['pods'] ?? 110),
@@ -96,6 +102,7 @@ function perform(world: KubeletWorld, command: TranscriptCommand): readonly stri
       return [];
     }
     case 'status': return status(world, word, words[1]);
+    case 'pressure': return get(world.state, nodeKey).status.conditions.map(({ status, reason }) => `${status} ${reason}`);
     case 'node': return node(world);
     case 'running': return running(world);
     case 'ready': return [JSON.stringify(world.kubelet().ready()), JSON.stringify(world.kubelet().free())];
@@ -215,11 +222,11 @@ function setCondition(world, name, condition) {
 const nodeKey = objectKey(resources.nodes, '', 'n1');
 
 function patchNode(world: KubeletWorld, input: string): readonly string[] {
-  const { labels, conditions } = parse(input) as { labels: Record<string, string>; conditions: Condition[] };
+  const { labels, ...status } = parse(input);
   const stored = get<Node>(world.state, nodeKey);
   if (stored === null) return ['no node'];
   const metadata = { ...stored.metadata, labels: { ...stored.metadata.labels, ...labels } };
-  const next: Node = { ...stored, metadata, status: { ...stored.status, conditions } };
+  const next: Node = { ...stored, metadata, status: { ...stored.status, ...status } };
   world.write([updateOp(resources.nodes, stored, next)]);
   return [];
 }

@@ -42,6 +42,9 @@ export interface KubeletWorld {
 
 export interface WorldOptions {
   readonly seed?: number;
+  readonly runtime?: string;
+  /** What the pressure port answers. Without it the node has no such port. */
+  readonly reading?: object;
   readonly faults?: Partial<ContainerFaults>;
   readonly capacity?: NodeCapacity;
 }
@@ -127,7 +130,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
       self: {
         id: peerId('id-1'), name: nodeName('n1'), hostIP: '10.0.0.1', version: 'v1.36.0',
         labels: { 'shoal.dev/api-port': '6443', zone: 'a' },
-        nodeInfo: { containerRuntimeVersion: 'simulated://1' },
+        nodeInfo: { containerRuntimeVersion: `${options.runtime ?? 'simulated'}://1` },
         capacity: options.capacity ?? { cpuMilli: 4000, memoryBytes: 8 * 2 ** 30, pods: 110 },
       },
       state: () => state,
@@ -152,6 +155,9 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
       },
       host: {
         ports: {
+          pressure: options.reading && {
+            measure: (op) => clock.at(1, () => { if (isAlive()) replies.get(op)(options.reading); }),
+          },
           probes: {
             run(op, request) {
               if (request.action.type === 'exec') tell(`exec ${request.container} ${request.action.command.join(' ')}`);

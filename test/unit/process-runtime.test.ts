@@ -156,6 +156,31 @@ const freeController = ((): string => {
     }
   });
 
+test('variables with unusual names reach the program as they are, and appear in no command line', async () => {
+  const stage = open(freshDir());
+  const secret = `s3cret ${process.pid} "$HOME" \\ '`;
+  const env = [{ name: '-Secho other-program x', value: '1' }, { name: 'db.password', value: secret }];
+  for (const tty of [false, true]) {
+    const printer = await stage.run('', { name: `print-${tty}`, command: ['env'], args: [], env, tty });
+    const lines = (await stage.logOf(printer)).split(/\r?\n/);
+    for (const { name, value } of env) assert.ok(lines.includes(`${name}=${value}`), lines.join('\n'));
+    assert.equal(lines.filter((line) => /^(_|PWD|SHLVL)/.test(line)), []);
+    const lister = await stage.run('cat /proc/[0-9]*/cmdline | grep -ac "s3cre[t] [0-9]"', { name: `ps-${tty}`, env, tty });
+    assert.match(await stage.logOf(lister), /^0\r?$/m);
+  }
+  await stage.clear();
+});
+
+test("a program that can't be spawned fails to start, and the error quotes no value", async () => {
+  const stage = open(freshDir());
+  for (const [name, value, problem] of [['nul', 'top\0secret', 'contains a NUL byte'], ['long', 'x'.repeat(3e6), 'is too long']]) {
+    const id = await stage.create('true', { name, env: [{ name: 'A', value }] });
+    const { reason, message } = await stage.refused({ call: 'start-container', id });
+    assert.is(`${reason}: ${message}`, `RunContainerError: can't start the program: an argument or a variable ${problem}`);
+  }
+  await stage.clear();
+});
+
 test('children outlive a peer that is killed, and their end is found', async () => {
   const dir = freshDir();
   // This file, run with a directory, is such a peer.

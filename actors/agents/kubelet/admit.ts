@@ -2,9 +2,9 @@
 // last word, for two leaders in a row may have counted differently.
 // Source: Kubernetes, pkg/kubelet/lifecycle/predicate.go, whose reasons and messages these are.
 
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Pod, ResourceList } from '../../../cluster/objects/types.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import { requestOf } from '../../../cluster/objects/requests.ts';
+import { othersOf, requestOf } from '../../../cluster/objects/requests.ts';
 import type { PodRequest } from '../../../cluster/objects/requests.ts';
 import type { Verdict } from '../pod/context.ts';
 
@@ -14,6 +14,8 @@ export interface NodeOffer {
   readonly pods: number;
   /** Where it is not known, nothing is rejected for it. */
   readonly ephemeralStorageBytes?: number;
+  /** The Node's, for its extended resources. */
+  readonly allocatable?: ResourceList | undefined;
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -32,8 +34,10 @@ export function sumRequests(pods: readonly Pod[]): Amounts {
 }
 
 /** Bytes, of thousandths. */
-const storageOf = ({ others }: PodRequest): number =>
-  Math.ceil((others.find(([name]) => name === 'ephemeral-storage')?.[1] ?? 0) / 1_000);
+const storageOf = (request: PodRequest): number => amountOf(request, 'ephemeral-storage');
+
+const amountOf = ({ others }: PodRequest, resource: string): number =>
+  Math.ceil((others.find(([name]) => name === resource)?.[1] ?? 0) / 1_000);
 
 /** Why the pod is rejected; null: it is admitted. `others`: the pods that hold a share of the node now. */
 export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): Verdict | null {
@@ -53,6 +57,12 @@ export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): V
   const storage = storageOf(asked), { ephemeralStorageBytes = Infinity } = offer;
   if (storage > 0 && used.storageBytes + storage > ephemeralStorageBytes) {
     return lacking('ephemeral-storage', storage, used.storageBytes, ephemeralStorageBytes);
+  }
+  for (const [name, milli] of othersOf(offer.allocatable)) {
+    const wanted = name.includes('/') ? amountOf(asked, name) : 0;
+    if (wanted === 0) continue;
+    const taken = others.reduce((sum, other) => sum + amountOf(requestOf(other), name), 0);
+    if (taken + wanted > milli / 1_000) return lacking(name, wanted, taken, milli / 1_000);
   }
   const metadata = { name: pod.spec.nodeName ?? '', labels: offer.labels };
   if (matchesNodeAffinity(pod.spec, { metadata })) return null;

@@ -18,7 +18,7 @@ import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
-import type { Lookup, PodContext } from '../pod/context.ts';
+import type { Lookup, PodContext, Verdict } from '../pod/context.ts';
 import { logContainer } from '../pod/status.ts';
 import { flowTarget } from '../pod/target.ts';
 import type { Recorder } from '../../recorder.ts';
@@ -35,6 +35,9 @@ import { createRegistration } from './registration.ts';
 import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
 import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
+import { runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
+import { pressureRejection } from '../pressure/conditions.ts';
+import { createEvictionManager } from '../pressure/eviction-manager.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -68,10 +71,12 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   const pods = new Map<string, PodActor>(), nodeName = services.self.name;
   /** Pods that fit once those are gone whose objects were deleted by force: their programs still stop. */
   const waiting = new Map<string, Pod>();
-  const registration = createRegistration(services);
+  const registration = createRegistration(services, () => evictions.conditions());
   const sweeper = createSweeper(services);
   const puller = createPuller(services, recorder);
   const volumes = createVolumeManager(services, recorder);
+  const conditionsChanged = (): void => registration.changed(false);
+  const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
   const lookup = stateLookup(services);
   const usage = createUsageMeter(services, () => [...pods.values()].map((actor) => actor.context()));
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
@@ -142,9 +147,8 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     // One that was taken before, or is over or leaving, is not judged again.
     const isNew = pod.status?.startTime === undefined && found.containers.length === 0 && !isEnded(pod)
       && pod.metadata.deletionTimestamp === undefined;
-    const offer = { ...services.self.capacity, labels: registration.labels() };
-    const verdict = isNew ? rejection(pod, holders(), offer) : null;
-    if (verdict !== null && rejection(pod, holders(({ removed }) => !removed), offer) === null) {
+    const verdict = isNew ? judge(pod, holders()) : null;
+    if (verdict !== null && judge(pod, holders(({ removed }) => !removed)) === null) {
       waiting.set(uid, pod);
       return;
     }
@@ -153,6 +157,15 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
     const parts = { recorder, puller, volumes, lookup, over: () => drop(uid) };
     pods.set(uid, createPodActor(services, parts, { pod, ...found, verdict: rejected }));
+  }
+
+  function judge(pod: Pod, others: readonly Pod[]): Verdict | null {
+    const { capacity, nodeInfo } = services.self;
+    const namespace = get(services.state(), objectKey(resources.namespaces, '', pod.metadata.namespace ?? ''));
+    const allocatable = registration.node()?.status?.allocatable;
+    return runtimeRejection(runtimeOf(nodeInfo), pod, namespace?.metadata.labels)
+      ?? pressureRejection(pod, evictions.active())
+      ?? rejection(pod, others, { ...capacity, allocatable, labels: registration.labels() });
   }
 
   function drop(uid: string): void {
@@ -228,6 +241,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
 
   return {
     start() {
+      evictions.start(registration.node());
       if (!isStale()) registration.start();
       machine.send({ type: 'start' });
     },
@@ -263,6 +277,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       stopped = true;
       machine.stop();
       usage.stop();
+      evictions.stop();
       volumes.stop();
       registration.stop();
       recorder.stop();

@@ -1,17 +1,20 @@
 // This peer's Node object: made at its first start, corrected when what it says of this machine is wrong.
 //
 // What always holds: only the fields that are this peer's are written (its labels and annotations, capacity,
-// allocatable, addresses, nodeInfo); conditions, taints and `unschedulable` have other writers. A Node that
+// allocatable, addresses, nodeInfo, pressure); Ready, taints and `unschedulable` have other writers. A Node that
 // was deleted is not made again by a running peer: it may have left the cluster.
 
 import { canonicalQuantity } from '../../../cluster/objects/quantity.ts';
 import { createOp, keyOf, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
+import { withCondition } from '../../../cluster/objects/conditions.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 
 export interface Registration {
   start(): void;
@@ -19,6 +22,7 @@ export interface Registration {
   changed(deleted: boolean): void;
   /** The Node object is in the state as this peer wants it. */
   done(): boolean;
+  node(): Node | null;
   labels(): Readonly<Record<string, string>>;
   stop(): void;
 }
@@ -26,7 +30,9 @@ export interface Registration {
 export const apiPortKey = 'shoal.dev/api-port';
 const peerIdKey = 'shoal.dev/peer-id';
 
-export function createRegistration(services: PeerServices): Registration {
+export function createRegistration(
+  services: PeerServices, conditions: () => readonly Condition[] = () => [],
+): Registration {
   const { self } = services;
   const key = keyOf(resources.nodes, { metadata: { name: self.name } });
   let started = false, stopped = false, writing = false, failures = 0;
@@ -39,7 +45,7 @@ export function createRegistration(services: PeerServices): Registration {
   function check(): void {
     timer = null;
     if (!started || stopped || left || writing) return;
-    const op = registrationOp(services, stored());
+    const op = registrationOp(services, stored(), conditions());
     registered ||= op === null;
     if (op === null) return;
     writing = true;
@@ -65,7 +71,8 @@ export function createRegistration(services: PeerServices): Registration {
       if (deleted && registered) left = true;
       else if (timer === null) check();
     },
-    done: () => registrationOp(services, stored()) === null,
+    done: () => registrationOp(services, stored(), conditions()) === null,
+    node: stored,
     labels: () => ({ ...ownLabels(services), ...stored()?.metadata.labels }),
     stop() {
       stopped = true;
@@ -75,8 +82,11 @@ export function createRegistration(services: PeerServices): Registration {
 }
 
 /** What brings the Node object in line; null: nothing has to change. */
-function registrationOp(services: PeerServices, stored: Node | null): Op | null {
-  const labels = ownLabels(services), annotations = ownAnnotations(services), status = ownStatus(services);
+function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[]): Op | null {
+  const labels = ownLabels(services), annotations = ownAnnotations(services);
+  let conditions = stored?.status?.conditions;
+  for (const condition of own) conditions = withCondition(conditions, condition, rfc3339(services.wallMs()));
+  const status = { ...ownStatus(services, stored), ...conditions === undefined ? {} : { conditions } };
   if (stored === null) {
     const { name } = services.self;
     const metadata = { name, labels, annotations };
@@ -101,10 +111,12 @@ const notLabels = [apiPortKey];
 
 function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
   const given = Object.entries(self.labels).filter(([name]) => !notLabels.includes(name));
+  const runtime = runtimeOf(self.nodeInfo);
   const os = self.nodeInfo['operatingSystem'] ?? 'linux', arch = self.nodeInfo['architecture'] ?? 'amd64';
   return {
     'kubernetes.io/hostname': self.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
     ...Object.fromEntries(given),
+    ...runtime === undefined ? {} : { [runtimeLabel]: runtime },
   };
 }
 
@@ -113,10 +125,13 @@ function ownAnnotations({ self }: PeerServices): Readonly<Record<string, string>
   return { [peerIdKey]: self.id, ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }) };
 }
 
-function ownStatus({ self }: PeerServices): NonNullable<Node['status']> {
+function ownStatus({ self }: PeerServices, stored: Node | null): NonNullable<Node['status']> {
   const { [apiPortKey]: _port, ...info } = self.nodeInfo;
-  const { ephemeralStorageBytes } = self.capacity;
-  const capacity = {
+  const { ephemeralStorageBytes, reserved } = self.capacity;
+  // Extended resources are patched into the capacity by whoever manages the devices.
+  const patched = Object.entries(stored?.status?.capacity ?? {}).filter(([name]) => name.includes('/'));
+  const allocatable = {
+    ...Object.fromEntries(patched),
     ...self.capacity.extended,
     cpu: canonicalQuantity(`${self.capacity.cpuMilli}m`),
     ...ephemeralStorageBytes === undefined ? {}
@@ -124,8 +139,13 @@ function ownStatus({ self }: PeerServices): NonNullable<Node['status']> {
     memory: `${Math.floor(self.capacity.memoryBytes / 1024)}Ki`,
     pods: String(self.capacity.pods),
   };
+  const capacity = reserved === undefined ? allocatable : {
+    ...allocatable,
+    cpu: canonicalQuantity(`${self.capacity.cpuMilli + reserved.cpuMilli}m`),
+    memory: `${Math.floor((self.capacity.memoryBytes + reserved.memoryBytes) / 1024)}Ki`,
+  };
   return {
-    capacity, allocatable: capacity,
+    capacity, allocatable,
     addresses: [{ type: 'InternalIP', address: self.hostIP }, { type: 'Hostname', address: self.name }],
     nodeInfo: { kubeletVersion: self.version, operatingSystem: 'linux', architecture: 'amd64', ...info },
   };

@@ -15,6 +15,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import type { PodView } from '../pod/status.ts';
 import { podStatus } from '../pod/status.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import { runtimeOf } from '../pod/runtime-fit.ts';
 
 export interface Reporter {
   /** Something changed: write soon, if there is anything to write. */
@@ -82,14 +83,9 @@ function statusOp(services: PeerServices, view: PodView, stored: Pod): Op | null
   if (isEnded(stored)) return null;
   const status = podStatus(view, stored, {
     time: { nowMs: services.nowMs(), wallMs: services.wallMs() },
-    hostIP: services.self.hostIP, scheme: runtimeScheme(services),
+    hostIP: services.self.hostIP, scheme: runtimeOf(services.self.nodeInfo) ?? 'shoal',
   });
   return sameContent(status, stored.status) ? null : updateOp(resources.pods, stored, { ...stored, status });
-}
-
-/** `docker` of `docker://28.2.2`. */
-function runtimeScheme({ self }: PeerServices): string {
-  return /^([a-z]+):\/\//.exec(self.nodeInfo['containerRuntimeVersion'] ?? '')?.[1] ?? 'shoal';
 }
 
 /** Nothing runs any more: the object may go, once nobody's finalizer holds it. */

@@ -7,7 +7,7 @@
 //          │ finished, deleted, evicted or past its deadline
 //     terminating:  containers → sidecars → discarding
 //          │
-//     stopped:      completed → removing → unmounting        → ended
+//     stopped:      completed or evicted → removing → unmounting → ended
 //
 // Guards read the facts that the runtime has reported, so a lost event only delays a transition until the next
 // list. In `ended`, nothing of the pod is left on the node.
@@ -66,6 +66,7 @@ export const podMachine = setup({
     isDeleted: ({ context }) => isDeleted(context.deps.facts),
     hasFinished: ({ context }) => context.deps.facts.finished || order.hasFinished(context),
     isPastDeadline: ({ context: { deps } }) => (deps.facts.deadlineAtMs ?? Infinity) <= deps.time().nowMs,
+    wasEvicted: ({ context }) => (context.verdict ?? context.deps.facts.pod.status)?.reason === 'Evicted',
     hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
     hostnameIsInvalid: ({ context }) => podHostnameError(context.deps.facts.pod) !== null,
     volumesMounted: ({ context }) => context.deps.facts.volumes === 'mounted',
@@ -240,6 +241,7 @@ export const podMachine = setup({
           always: [
             { guard: not('allStopped'), target: 'containers' },
             { guard: and(['nothingCanStart', 'isDeleted']), target: '#pod.stopped.removing' },
+            { guard: and(['nothingCanStart', 'wasEvicted']), target: '#pod.stopped.evicted' },
             { guard: 'nothingCanStart', target: '#pod.stopped.completed' },
           ],
         },
@@ -252,6 +254,11 @@ export const podMachine = setup({
       states: {
         completed: {
           ...repeating(['stopSandbox', 'unmountVolumes']),
+          always: { guard: 'isDeleted', target: 'removing' },
+        },
+        // Unlike a completed pod, it gives up its logs and writable layers, because the node needs the space.
+        evicted: {
+          ...repeating(['removeEverything', 'unmountVolumes']),
           always: { guard: 'isDeleted', target: 'removing' },
         },
         removing: { ...repeating('removeEverything'), always: { guard: 'nothingLeft', target: 'unmounting' } },

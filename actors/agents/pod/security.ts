@@ -5,7 +5,7 @@
 import type { Container, Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSecurity } from '../../../cluster/ports.ts';
 
-export function securityOf({ spec }: Pod, { securityContext: own = {} }: Container): ContainerSecurity {
+export function securityOf({ spec }: Pick<Pod, 'spec'>, { securityContext: own = {} }: Container): ContainerSecurity {
   const pod = spec.securityContext ?? {}, { add = [], drop = [] } = own.capabilities ?? {};
   const user = own.runAsUser ?? pod.runAsUser, group = own.runAsGroup ?? pod.runAsGroup;
   const groups = [...pod.supplementalGroups ?? [], ...pod.fsGroup === undefined ? [] : [pod.fsGroup]];

@@ -19,6 +19,13 @@ export const taintNotReady = 'node.kubernetes.io/not-ready';
 export const taintUnreachable = 'node.kubernetes.io/unreachable';
 export const taintUnschedulable = 'node.kubernetes.io/unschedulable';
 
+/** The kubelet reports these conditions; each has a NoSchedule taint while it is true. */
+const pressureTaints = {
+  MemoryPressure: 'node.kubernetes.io/memory-pressure',
+  DiskPressure: 'node.kubernetes.io/disk-pressure',
+  PIDPressure: 'node.kubernetes.io/pid-pressure',
+};
+
 /** The kubelet writes its peer's id here; liveness is known by it. */
 export const peerIdAnnotation = 'shoal.dev/peer-id';
 
@@ -99,9 +106,14 @@ function neverUpdatedOrStopped(node: Node): Condition {
 /** The taints that the conditions and the cordon call for; null where they are there already. */
 function taintsFor(node: Node, now: string): readonly Taint[] | null {
   const known = node.spec?.taints ?? [];
-  const wanted = wantedTaints(node);
+  const wanted = [...wantedTaints(node)];
   const managed =
     readyStatus(node) === null ? [taintUnschedulable] : [taintNotReady, taintUnreachable, taintUnschedulable];
+  for (const [type, key] of Object.entries(pressureTaints)) {
+    const status = conditionOf(node.status?.conditions, type)?.status;
+    if (status !== undefined) managed.push(key);
+    if (status === 'True') wanted.push({ key, effect: 'NoSchedule' });
+  }
   const kept = known.filter(
     (taint) => !managed.includes(taint.key) || wanted.some((one) => sameTaint(one, taint)),
   );

@@ -7,6 +7,7 @@ import { tolerates } from '../node/eviction.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { Node, Taint } from '../../../cluster/objects/types.ts';
 import { nodeAffinityFilter } from './node-affinity.ts';
+import { nodeRuntimeFilter } from './node-runtime.ts';
 import { content } from './plugin.ts';
 import type { ClusterEvent, Filter } from './plugin.ts';
 import { podAffinityFilter, podAntiAffinityFilter } from './pod-affinity.ts';
@@ -104,7 +105,8 @@ const nodeResourcesFit: Filter = {
 };
 
 export const filters: readonly Filter[] = [
-  nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodePorts, nodeResourcesFit,
+  nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,
+  nodePorts, nodeResourcesFit,
   volumeRestrictionsFilter,
   volumeBindingFilter,
   topologySpreadFilter,

@@ -10,6 +10,7 @@ import { sandboxImage } from '../image/archive.ts';
 import type { SandboxNetwork } from '../podnetwork/sandboxes.ts';
 import { containerName, label, podLabels, sandboxFact } from './facts.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
+import { allowedScore, sandboxScore } from '../oom-score.ts';
 
 export interface SandboxHost {
   readonly docker: Dockerode;
@@ -34,6 +35,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
     },
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
+      OomScoreAdj: allowedScore(sandboxScore),
       NetworkMode: mode, IpcMode: 'shareable',
       PortBindings: bindings,
       Sysctls: { ...spec.sysctls },

@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import type { UsageCounters } from '../../../cluster/usage.ts';
 import { send } from '../proc.ts';
+import { claimBase, currentHost } from './cgroup-base.ts';
 
 export interface GroupLimits {
   readonly cpuRequestMilli: number;
@@ -34,7 +35,7 @@ const cpuPeriodUs = 100_000;
 export function openControlGroups(name: string, warn: (line: string) => void): ControlGroups {
   try {
     if (existsSync(join(root, 'memory'))) return versionOne(name);
-    if (existsSync(join(root, 'cgroup.controllers'))) return versionTwo(name);
+    if (existsSync(join(root, 'cgroup.controllers'))) return versionTwo(claimBase(currentHost(root), warn), name);
     warn('CPU and memory limits of containers are not enforced: no cgroup file system is mounted');
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
@@ -102,20 +103,23 @@ export function openParent(tree: string, name: string, controllers: string): str
   return parent;
 }
 
-function versionTwo(name: string): ControlGroups {
-  const opened = (): string => openParent(root, name, '+cpu +memory');
+export function versionTwo(base: string, name: string): ControlGroups {
+  const opened = (): string => openParent(base, name, '+cpu +memory');
   const parent = opened();
   probe(parent);
+  // Containers that started before the peer had a delegated group are at the root.
+  const earlier = base !== root && existsSync(join(root, name)) ? [join(root, name)] : [];
   return {
-    ...shared([parent]),
+    ...shared([parent, ...earlier]),
     create(id, limits) {
       const dir = make(opened(), id);
       if (limits.memoryLimitBytes > 0) {
         write(dir, 'memory.max', limits.memoryLimitBytes);
         if (existsSync(join(dir, 'memory.swap.max'))) write(dir, 'memory.swap.max', 0);
       }
-      // The kernel's own mapping of shares (2 … 262144) to weights (1 … 10000).
-      write(dir, 'cpu.weight', 1 + Math.floor(((cpuShares(limits.cpuRequestMilli) - 2) * 9_999) / 262_142));
+      // An OOM kill ends the whole container, which would otherwise stay Running without one of its workers.
+      if (existsSync(join(dir, 'memory.oom.group'))) write(dir, 'memory.oom.group', 1);
+      write(dir, 'cpu.weight', cpuWeight(cpuShares(limits.cpuRequestMilli)));
       if (limits.cpuLimitMilli > 0) {
         write(dir, 'cpu.max', `${cpuQuotaUs(limits.cpuLimitMilli)} ${cpuPeriodUs}`);
       }
@@ -165,6 +169,13 @@ function write(dir: string, file: string, value: number | string): void {
 /** As Kubernetes counts them: 1,024 per core, at least 2. */
 const cpuShares = (milli: number): number =>
   Math.max(2, Math.min(262_144, Math.floor((milli * 1_024) / 1_000)));
+
+/** The curve of current runc and crun: the least, default and most shares map to weights 1, 100 and 10,000. */
+function cpuWeight(shares: number): number {
+  const bits = Math.log2(shares);
+  return Math.ceil(10 ** ((bits - 1) * (bits + 126) / 612));
+}
+
 const cpuQuotaUs = (milli: number): number => Math.max(1_000, Math.floor((milli * cpuPeriodUs) / 1_000));
 
 function processes(dir: string): readonly number[] {

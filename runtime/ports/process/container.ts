@@ -22,6 +22,8 @@ import { findTool } from './shim.ts';
 import { isAlive, signalGroup } from '../proc.ts';
 import type { ContainerRecord, Life, Records } from './record.ts';
 import { inTerminal, setSize, tellTerminal } from './terminal.ts';
+import { throughShells } from './variables.ts';
+import { allowedScore } from '../oom-score.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -70,6 +72,7 @@ export interface Entry {
   readonly cwd: string;
   /** Directories of control groups that it has to join. */
   readonly groups: readonly string[];
+  readonly oomScore: number;
 }
 
 /** What a call fails with. */
@@ -185,7 +188,11 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
       return;
     }
     beginWatching();
-    if (state === 'created') launch(place);
+    try {
+      if (state === 'created') launch(place);
+    } catch (error) {
+      fail(126, `can't start the program: ${spawnProblem(error as NodeJS.ErrnoException)}`);
+    }
     if (!await until(hasBegun, startTimeoutMs)) {
       throw new RuntimeError('RunContainerError', 'the program did not start in time');
     }
@@ -200,7 +207,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (stdin || tty) makeInput(dir);
     if (tty) writeFileSync(join(dir, 'terminal'), '', { mode: 0o600 });
     const { words, env, cwd, groups: joined } = tty ? inTerminal(found, tellTerminal(dir)) : found;
-    const child = spawn(machine.sh, [machine.shim, dir, joined.join(':'), ...words],
+    const child = spawn(machine.sh, [machine.shim, dir, joined.join(':'), String(found.oomScore), ...words],
       { cwd, env, detached: true, stdio: 'ignore' });
     child.on('error', (error) => {
       if (records.life(record).state === 'created') fail(126, error.message);
@@ -224,14 +231,13 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (program.includes('=')) {
       return { code: 126, message: `exec: "${program}": a path with "=" can't be executed` };
     }
-    // A shell drops variables whose names it could not use itself, and adds some of its own.
-    const odd = Object.entries(env).filter(([key]) => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(key));
-    const added = ['PWD', 'OLDPWD', 'SHLVL', '_'].filter((key) => !Object.hasOwn(env, key));
-    const words = [...added.flatMap((key) => ['-u', key]), ...odd.map(([key, value]) => `${key}=${value}`)];
+    const passed = throughShells(env), oomScore = allowedScore(record.spec.oomScoreAdj);
     try {
       // `env` finds it as we did, and it is called by the name that it was given: some go by their name.
       const called = name.startsWith('-') ? program : name;
-      return withMounts({ words: [...words, called, ...args], env, cwd, groups: groups.create(id, record.spec) });
+      return withMounts({
+        words: [...passed.words, called, ...args], env: passed.env, cwd, oomScore, groups: groups.create(id, record.spec),
+      });
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       return { code: 128, message: `control group: ${why}` };
@@ -328,6 +334,12 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
       unwatch();
     },
   };
+}
+
+/** Node's message for a NUL byte quotes the text around it, which may be a secret. */
+function spawnProblem({ code, message }: NodeJS.ErrnoException): string {
+  if (code === 'ERR_INVALID_ARG_VALUE') return 'an argument or a variable contains a NUL byte';
+  return code === 'E2BIG' ? 'an argument or a variable is too long' : message;
 }
 
 /** What its program sees: the spec's variables, over the few that every container has. */

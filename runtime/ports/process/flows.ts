@@ -204,7 +204,8 @@ interface Execution {
 }
 
 /** Joins the groups, then becomes the program; it leads a session of its own from its start. */
-const enter = 'for each in $1; do echo 0 > "$each/cgroup.procs"; done 2>/dev/null; shift; exec "$@"';
+const enter = 'for each in $1; do echo 0 > "$each/cgroup.procs"; done 2>/dev/null; '
+  + 'echo "$2" 2>/dev/null > /proc/self/oom_score_adj; shift 2; exec "$@"';
 
 function execute(execution: Execution): OpenFlow & Killable {
   const { flow, target, entry, terminal, credit, deliver, guard } = execution;
@@ -263,7 +264,8 @@ const signalNumbers: Partial<Record<NodeJS.Signals, number>> = {
 
 function start(entry: Entry, terminal: string | null, stdin: boolean): ChildProcess {
   const { words, env, cwd, groups } = terminal === null ? entry : inTerminal(entry, beforehand(terminal));
-  return spawn(findTool('sh'), ['-c', enter, 'sh', groups.join(' '), findTool('env'), ...words], {
+  const score = String(entry.oomScore);
+  return spawn(findTool('sh'), ['-c', enter, 'sh', groups.join(' '), score, findTool('env'), ...words], {
     cwd, env, detached: true, stdio: [stdin || terminal !== null ? 'pipe' : 'ignore', 'pipe', 'pipe'],
   });
 }

@@ -55,7 +55,8 @@ export const peerFile = 'peer';
 
 /**
  * Writes the script and gives its path. Its arguments: the container's directory; the directories of its
- * control groups, joined by `:`; then the words of an `env` call, which end in the program and its arguments.
+ * control groups, joined by `:`; its OOM score; then the words of an `env` call, which end in the program and its
+ * arguments.
  */
 export function writeShim(dir: string, tools: Tools): string {
   const path = join(dir, 'shim.sh'), temporary = `${path}.new`;
@@ -67,7 +68,7 @@ export function writeShim(dir: string, tools: Tools): string {
 
 function shimScript(tools: Tools): string {
   return `# Stands between a container's program and the machine; see runtime/ports/process/shim.ts.
-_shoal_dir=$1; _shoal_groups=$2; shift 2
+_shoal_dir=$1; _shoal_groups=$2; _shoal_score=$3; shift 3
 _shoal_start() { # the start time of process $1: field 22, counted after the name, which may hold anything
   read -r _shoal_stat < "/proc/$1/stat" || return
   set -- \${_shoal_stat##*) }
@@ -92,6 +93,7 @@ _shoal_run() {
   (
     IFS=:
     for _shoal_group in $_shoal_groups; do echo 0 > "$_shoal_group/cgroup.procs"; done 2>/dev/null
+    echo "$_shoal_score" 2>/dev/null > /proc/self/oom_score_adj
     exec ${tools.setsid} ${tools.env} "$@"
   ) <&8 8<&- &
   _shoal_pid=$!

@@ -9,6 +9,7 @@ import { revisionLabel } from '../../../../cluster/objects/workloads.ts';
 import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
+import { runtimeMismatch, runtimeOf } from '../../../agents/pod/runtime-fit.ts';
 
 /** A node and the set's pods on it, oldest first. */
 export interface Slot {
@@ -37,7 +38,8 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
     const allowed = fits && !effects.includes('NoExecute');
     const here = podsByNode.get(name) ?? [];
     podsByNode.delete(name);
-    return { node: name, allowed, wanted: allowed && !effects.includes('NoSchedule'), pods: here };
+    const canRun = runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null;
+    return { node: name, allowed, wanted: allowed && canRun && !effects.includes('NoSchedule'), pods: here };
   });
   const ofDeletedNodes = [...podsByNode].map(([node, left]) => ({ node, wanted: false, allowed: false, pods: left }));
   return [...slots, ...ofDeletedNodes];

@@ -1,0 +1,54 @@
+// Which pods a node's container runtime can and may run. The scheduler and the kubelet both ask.
+
+import { sysctlNamespace } from '../../../cluster/objects/sysctls.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Verdict } from './context.ts';
+import { securityOf } from './security.ts';
+
+type Labels = Readonly<Record<string, string>> | undefined;
+
+export const runtimeLabel = 'shoal.dev/runtime';
+
+/** `docker` or `process`. It is read from `nodeInfo`, because nodes of older releases have no label. */
+export function runtimeOf(nodeInfo: Labels): string | undefined {
+  return /^([a-z]+):\/\//.exec(nodeInfo?.['containerRuntimeVersion'] ?? '')?.[1];
+}
+
+const hostImage = /^shoal\.dev\/host(:|$)/;
+const builtinImage = /^shoal\.dev\/(hello|sandbox):1$/;
+
+/** A process has the peer's access to the host, which only the `privileged` level allows. */
+const allowsHostAccess = (namespaceLabels: Labels): boolean =>
+  (namespaceLabels?.['pod-security.kubernetes.io/enforce'] ?? 'privileged') === 'privileged';
+
+/** Why the runtime is unfit for the pod, as a clause that follows "which". Null if it is fit. */
+export function runtimeMismatch(
+  runtime: string | undefined, pod: Pick<Pod, 'spec'>, namespaceLabels: Labels,
+): string | null {
+  const containers = [...pod.spec.initContainers ?? [], ...pod.spec.containers];
+  if (runtime === 'docker' && containers.some(({ image }) => hostImage.test(image))) {
+    return "can't run programs of the host (shoal.dev/host)";
+  }
+  if (runtime !== 'process') return null;
+  if (!allowsHostAccess(namespaceLabels)) return "the namespace's PodSecurity level forbids";
+  if (containers.some(({ image }) => !hostImage.test(image) && !builtinImage.test(image))) {
+    return "can't run container images (start Docker on the node)";
+  }
+  const isConfined = containers.some((container) => Object.keys(securityOf(pod, container)).length > 0);
+  return isConfined || pod.spec.securityContext?.sysctls?.length ? "can't apply a security context" : null;
+}
+
+/** The kubelet's check, which also covers pods that name their node. Other mismatches show as waiting reasons. */
+export function runtimeRejection(runtime: string | undefined, pod: Pod, namespaceLabels: Labels): Verdict | null {
+  if (runtime === 'process' && !allowsHostAccess(namespaceLabels)) {
+    return {
+      reason: 'PodSecurity',
+      message: 'This node runs pods as processes with access to the host, which the PodSecurity level of namespace '
+        + `"${pod.metadata.namespace}" forbids. Use a node with Docker.`,
+    };
+  }
+  const sysctl = pod.spec.securityContext?.sysctls
+    ?.find(({ name }) => runtime === 'process' || sysctlNamespace(name) === null);
+  if (sysctl === undefined) return null;
+  return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${sysctl.name}" would affect the whole node` };
+}

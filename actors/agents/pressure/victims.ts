@@ -1,0 +1,84 @@
+// Chooses the pods to evict: one per shortage of the node, and every pod that is over a storage limit of its own.
+
+import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import { requestOf } from '../../../cluster/objects/requests.ts';
+import type { Container, Pod } from '../../../cluster/objects/types.ts';
+import { containersOf, initContainersOf, sidecarsOf } from '../pod/context.ts';
+import type { Verdict } from '../pod/context.ts';
+import { isCritical } from './conditions.ts';
+import type { Shortage } from './conditions.ts';
+
+/** How many bytes of one resource a pod uses, by the name of each container and emptyDir volume. */
+export interface PodUse {
+  readonly pod: Pod;
+  readonly containers: Readonly<Record<string, number>>;
+  readonly volumes: Readonly<Record<string, number>>;
+}
+
+export interface Victim {
+  readonly pod: Pod;
+  readonly verdict: Verdict;
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+const totalOf = ({ containers, volumes }: PodUse): number => sum(Object.values(containers)) + sum(Object.values(volumes));
+const kibibytes = (bytes: number): string => `${Math.floor(bytes / 1024)}Ki`;
+
+/** Kubernetes' order: pods that use more than they request, then lower priority, then the larger excess. */
+export function victimOf({ pressure, resource, available, threshold }: Shortage, uses: readonly PodUse[]): Victim | null {
+  const [first] = uses
+    .filter((use) => !isCritical(use.pod))
+    .filter((use) => pressure !== 'DiskPressure' || totalOf(use) >= pressureLimits.reclaimableBytesMin)
+    .map((use) => ({ pod: use.pod, used: totalOf(use), excess: totalOf(use) - requested(use.pod, resource) }))
+    .sort((a, b) => Number(b.excess > 0) - Number(a.excess > 0)
+      || (a.pod.spec.priority ?? 0) - (b.pod.spec.priority ?? 0)
+      || b.excess - a.excess
+      || (a.pod.metadata.uid < b.pod.metadata.uid ? -1 : 1));
+  if (first === undefined) return null;
+  const { pod, used, excess } = first;
+  const inBytes = resource === 'memory' || resource === 'ephemeral-storage';
+  const show = inBytes ? kibibytes : String;
+  const message = `The node was low on resource: ${resource}. `
+    + `Threshold quantity: ${show(threshold)}, available: ${show(available)}.`
+    + (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
+  return { pod, verdict: { reason: 'Evicted', message, disruption: true } };
+}
+
+function requested(pod: Pod, resource: Shortage['resource']): number {
+  const { memoryBytes, others } = requestOf(pod);
+  return resource === 'memory' ? memoryBytes : (others.find(([name]) => name === resource)?.[1] ?? 0) / 1000;
+}
+
+const bytesOf = (quantity: string | undefined): number => quantityValue(String(quantity ?? 0)) ?? 0;
+const limitOf = ({ resources }: Container): string | undefined => resources?.limits?.['ephemeral-storage'];
+const exceeds = (bytes: number | undefined, limit: number): boolean => limit > 0 && (bytes ?? 0) > limit;
+
+export function hasStorageLimit(pod: Pod): boolean {
+  return containersOf(pod).some((container) => limitOf(container) !== undefined)
+    || (pod.spec.volumes ?? []).some(({ emptyDir }) => emptyDir?.sizeLimit !== undefined);
+}
+
+export function overStorageLimits(uses: readonly PodUse[]): Victim[] {
+  return uses.flatMap((use) => {
+    const message = isCritical(use.pod) ? null : brokenLimit(use);
+    return message === null ? [] : [{ pod: use.pod, verdict: { reason: 'Evicted', message } }];
+  });
+}
+
+function brokenLimit(use: PodUse): string | null {
+  const { pod } = use;
+  const volume = pod.spec.volumes?.find(({ name, emptyDir }) => exceeds(use.volumes[name], bytesOf(emptyDir?.sizeLimit)));
+  if (volume !== undefined) {
+    return `Usage of EmptyDir volume "${volume.name}" exceeds the limit "${volume.emptyDir?.sizeLimit}".`;
+  }
+  const limitBytes = (container: Container): number => bytesOf(limitOf(container));
+  const container = containersOf(pod).find((each) => exceeds(use.containers[each.name], limitBytes(each)));
+  if (container !== undefined) {
+    return `Container ${container.name} exceeded its local ephemeral storage limit "${limitOf(container)}".`;
+  }
+  const together = sum([...sidecarsOf(pod), ...pod.spec.containers].map(limitBytes));
+  const podLimit = Math.max(together, ...initContainersOf(pod).map(limitBytes));
+  if (!exceeds(totalOf(use), podLimit)) return null;
+  return `Pod ephemeral local storage usage exceeds the total limit of containers ${kibibytes(podLimit)}.`;
+}

@@ -1,0 +1,26 @@
+// Keeps pods away from nodes whose container runtime can't or mustn't run them.
+
+import { runtimeMismatch, runtimeOf } from '../../agents/pod/runtime-fit.ts';
+import { content } from './plugin.ts';
+import type { Filter } from './plugin.ts';
+
+export const nodeRuntimeFilter: Filter = {
+  name: 'NodeRuntime',
+  helpedBy: (event) => event.type === 'namespaceChanged' || (event.type === 'nodeUpdated'
+    && runtimeOf(event.node.status?.nodeInfo) !== runtimeOf(event.before.status?.nodeInfo)),
+  prepare({ pod }, view) {
+    const namespaceLabels = view.namespaces.get(pod.metadata.namespace ?? '');
+    const byVersion = new Map<string | undefined, readonly string[]>();
+    return ({ node: { status } }) => {
+      const version = status?.nodeInfo?.['containerRuntimeVersion'];
+      let reasons = byVersion.get(version);
+      if (reasons === undefined) {
+        const runtime = runtimeOf(status?.nodeInfo);
+        const mismatch = runtimeMismatch(runtime, pod, namespaceLabels);
+        reasons = mismatch === null ? content : [`node(s) use the ${runtime} runtime, which ${mismatch}`];
+        byVersion.set(version, reasons);
+      }
+      return reasons;
+    };
+  },
+};
