@@ -29,6 +29,7 @@ import { createClients } from './http/server.ts';
 import { createClock } from './ports/clock.ts';
 import { openContainers } from './ports/containers.ts';
 import { passBridgeThroughNetfilter } from './ports/docker/bridge.ts';
+import { requireSharedFiles } from './ports/docker/engine-files.ts';
 import { openDisk } from './ports/disk.ts';
 import { createDns, loopbackDnsAddress } from './ports/dns.ts';
 import { createNetwork } from './ports/libp2p.ts';
@@ -40,6 +41,7 @@ import { createProbes } from './ports/probes.ts';
 import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
 import { createOutbound } from './ports/outbound.ts';
+import { createVolumes } from './ports/volumes.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
 
@@ -72,6 +74,7 @@ export async function startPeer(dir: string, given: Settings,
     hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
   });
   const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver: events.deliver });
+  if (containers.files !== undefined) await requireSharedFiles(containers.files, dir);
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(log);
@@ -87,6 +90,7 @@ export async function startPeer(dir: string, given: Settings,
     podNetwork: traffic,
     dns, probes, pressure,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
+    volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log }),
     trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
   };
   writeFileSync(join(dir, 'pid'), `${process.pid}\n`);
