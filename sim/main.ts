@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { BadInput } from './artefact.ts';
 import { campaignCommand } from './cli/campaign.ts';
 import { checkCommand } from './cli/check.ts';
+import { labCommand } from './cli/lab.ts';
 import { mutantsCommand } from './cli/mutants.ts';
 import { replayCommand } from './cli/replay.ts';
 import { reportCommand } from './cli/report.ts';
@@ -42,7 +43,7 @@ for (const out of [process.stdout, process.stderr]) out.on('error', () => proces
 
 const commands = [
   swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
-  mutantsCommand, scaleCommand, schemaCommand,
+  mutantsCommand, scaleCommand, schemaCommand, labCommand,
 ];
 add(runCommand(), { isDefault: true });
 for (const make of commands) add(make());

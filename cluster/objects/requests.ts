@@ -43,7 +43,7 @@ export function candidateOf(pod: Pod): Candidate {
   };
 }
 
-export function requestOf({ spec }: Pod): PodRequest {
+export function requestOf({ spec }: Pick<Pod, 'spec'>): PodRequest {
   const init = spec.initContainers ?? [];
   let running = nothing, peak = nothing;
   for (const container of init) {

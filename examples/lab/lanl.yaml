@@ -1,0 +1,35 @@
+# Replays the failures of LANL's system 18 over a service cluster. Each seed picks a window of the trace.
+# The trace has no racks or zones: the zones, their outages and the workload are synthetic.
+#
+#   shoal lab lanl.yaml --data TRACES
+
+duration: 90d
+seeds: 10
+startup: 20s
+
+clusters:
+  system-18:
+    nodes:
+      - {count: 1024, cpu: 8, memory: 32Gi, zones: [synthetic-a, synthetic-b, synthetic-c, synthetic-d]}
+
+workloads:
+  services:
+    services:
+      - {name: web, count: 600, replicas: 2, cpu: 1, memory: 4Gi}
+      - {name: quorum, count: 400, replicas: 3, minReady: 2, cpu: 2, memory: 8Gi}
+
+failures:
+  lanl:
+    trace: &lanl {format: lanl, file: lanl/failures.csv, system: 18}
+  lanl-and-synthetic-zone-outages:
+    trace: *lanl
+    faults:
+      - {at: 45d, kill: random zone, for: 1h}
+
+policies:
+  shoal-nodes: {timings: shoal}
+  shoal-zones: {timings: shoal, spread: zone}
+  shoal-packed: {timings: shoal, scheduler: packing}
+  kubernetes-nodes: {timings: kubernetes}
+  kubernetes-zones: {timings: kubernetes, spread: zone}
+  kubernetes-packed: {timings: kubernetes, scheduler: packing}

@@ -1,0 +1,94 @@
+// What the `shoal lab` commands do. Results go to standard output and progress to standard error.
+
+import { createInterface } from 'node:readline';
+import { stringify } from 'yaml';
+import { z } from 'zod';
+import { BadInput } from '../artefact.ts';
+import { loadExperiment } from '../lab/experiment/load.ts';
+import type { Experiment } from '../lab/experiment/load.ts';
+import { jobFor } from '../lab/job.ts';
+import type { JobOptions } from '../lab/job.ts';
+import { experimentSchema } from '../lab/model/schema.ts';
+import { executeAll } from '../lab/pool.ts';
+import { describeInputs, writeReport } from '../lab/report.ts';
+import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
+import { plural } from '../output/table.ts';
+import { bar, createProgressLine, durationText } from './progress.ts';
+
+interface Flags { readonly data?: string; readonly out?: string; readonly workers: number }
+
+const interruptedStatus = 130, redrawMs = 1_000;
+
+const outOf = ({ name }: Experiment, { out }: Flags): string => out ?? `${name}-results`;
+
+export async function run(file: string, flags: Flags & { readonly fresh?: boolean }): Promise<void> {
+  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags), { runs } = experiment;
+  console.log(describeInputs(experiment));
+  if (flags.fresh === true) for (const each of runs) forgetResult(dir, each);
+  const missing = runs.filter((each) => savedResult(dir, each) === null), reused = runs.length - missing.length;
+  if (reused > 0) console.error(`Reusing ${plural(reused, 'finished run')} from ${dir}`);
+  const progress = createProgressLine(process.stderr), startMs = performance.now();
+  let executed = 0;
+  function show(isNews: boolean): void {
+    const elapsedMs = performance.now() - startMs, left = missing.length - executed;
+    const estimate = executed === 0 || left === 0 ? '' : `, about ${durationText((elapsedMs / executed) * left)} left`;
+    const text = `${reused + executed}/${runs.length} runs, ${durationText(elapsedMs)}${estimate}`;
+    progress.show(`${bar(reused + executed, runs.length)} ${text}`, isNews ? text : null);
+  }
+  process.once('SIGINT', () => {
+    progress.print(`Interrupted with ${reused + executed} of ${runs.length} runs saved. Run again to resume.`);
+    process.exit(interruptedStatus);
+  });
+  const redraw = setInterval(show, redrawMs, false);
+  await executeAll(experiment, missing, flags.workers, (result) => {
+    saveResult(dir, result);
+    executed += 1;
+    show(executed % Math.ceil(missing.length / 10) === 0);
+  }).finally(() => {
+    clearInterval(redraw);
+    progress.end();
+  });
+  report(experiment, dir);
+}
+
+export function job(file: string, flags: Flags & JobOptions): void {
+  const { name, objects } = jobFor(loadExperiment(file, flags.data), flags);
+  process.stdout.write(objects.map((object) => stringify(object, { version: '1.1', lineWidth: 0 })).join('---\n'));
+  console.error(`When the Job is complete, pipe \`kubectl logs -l job-name=${name} --tail=-1\` into \`shoal lab collect\`.`);
+}
+
+export async function shard(file: string, flags: Flags & { index: number; shards: number }): Promise<void> {
+  if (flags.index >= flags.shards) throw new BadInput('--index counts from 0, so it must be less than --shards');
+  const experiment = loadExperiment(file, flags.data);
+  const share = experiment.runs.filter((_, at) => at % flags.shards === flags.index);
+  await executeAll(experiment, share, flags.workers, (result) => console.log(JSON.stringify(result)));
+}
+
+export async function collect(file: string, flags: Flags): Promise<void> {
+  if (process.stdin.isTTY) throw new BadInput('pipe the output of the shards into this command');
+  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags);
+  const runs = new Map(experiment.runs.map((each) => [each.id, each]));
+  console.log(describeInputs(experiment));
+  let foreign = 0;
+  for await (const line of createInterface({ input: process.stdin })) {
+    const result = parseResult(line);
+    if (result === null) continue;
+    if (runs.has(result.id)) saveResult(dir, { ...result, ...runs.get(result.id) });
+    else foreign += 1;
+  }
+  if (foreign > 0) console.error(`Skipped ${plural(foreign, 'result')} from other inputs or another version of Shoal`);
+  report(experiment, dir);
+}
+
+export function schema(): void {
+  console.log(JSON.stringify(z.toJSONSchema(experimentSchema, { io: 'input', target: 'draft-7' }), null, 2));
+}
+
+function report(experiment: Experiment, dir: string): void {
+  const { runs } = experiment, results = runs.flatMap((each) => savedResult(dir, each) ?? []);
+  if (results.length < runs.length) {
+    throw new BadInput(`only ${results.length} of ${runs.length} runs have a result; `
+      + 'collect the other shards, or finish them here with `shoal lab run`');
+  }
+  console.log(`\n${writeReport(experiment, results, dir)}\n\nTables and plots are in ${dir}`);
+}

@@ -1,0 +1,159 @@
+// A cluster without Raft, gossip or kubelets: the real scheduler's view and placement code, fed directly.
+
+import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
+import { placePod } from '../../../actors/leader/scheduler/placement.ts';
+import { content } from '../../../actors/leader/scheduler/plugin.ts';
+import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';
+import { gpuRequestOf, gpuResource } from '../../../actors/leader/scheduler/policies.ts';
+import { profileOf } from '../../../actors/leader/scheduler/profile.ts';
+import type { Profile } from '../../../actors/leader/scheduler/profile.ts';
+import { assumePod, createView, forgetPod, updateView } from '../../../actors/leader/scheduler/view.ts';
+import type { NodeView } from '../../../actors/leader/scheduler/view.ts';
+import { revision } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { candidateOf } from '../../../cluster/objects/requests.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import { hash32 } from '../../../cluster/random.ts';
+import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { Template } from '../model/types.ts';
+import { adjusted, gpuDevicesFilter, perDevice, tightestDevices, wholeGpu } from './gpus.ts';
+import type { DeviceChooser } from './gpus.ts';
+
+export interface ClusterOptions {
+  readonly policy: SchedulingPolicy;
+  readonly seed: number;
+  readonly chooseDevices?: DeviceChooser | undefined;
+  /** A node label over which each service prefers to spread. */
+  readonly spread?: string | undefined;
+}
+
+/** In thousandths. */
+export interface Amounts { cpu: number; gpu: number }
+
+export interface Binding extends Readonly<Amounts> {
+  readonly node: string;
+  readonly key: ObjectKey;
+  readonly devices: readonly number[];
+}
+
+export interface Rejection { readonly node: null; readonly filters: readonly string[] }
+
+export const unreachable: Taint = { key: taintUnreachable, effect: 'NoExecute' };
+const maxPerNodeAnnotation = 'lab.shoal.dev/max-per-node';
+
+export class LabCluster {
+  readonly nodes: readonly ScenarioNode[];
+  readonly capacity: Amounts = { cpu: 0, gpu: 0 };
+  readonly allocated: Amounts = { cpu: 0, gpu: 0 };
+  readonly #view = createView();
+  readonly #profile: Profile;
+  readonly #options: ClusterOptions;
+  readonly #prototypes = new Map<Template, Pod>();
+  #pods = 0;
+
+  constructor(nodes: readonly ScenarioNode[], options: ClusterOptions) {
+    const profile = profileOf(options.policy);
+    // The policy's own filter stays last, so it only sees nodes where the pod fits.
+    this.#profile = { ...profile, filters: profile.filters.toSpliced(-1, 0, gpuDevicesFilter, maxPerNodeFilter) };
+    this.#options = options;
+    this.nodes = nodes;
+    for (const node of nodes) this.setReady(node, true);
+    for (const node of this.#view.ordered) {
+      const gpu = node.allocatable.others.get(gpuResource) ?? 0;
+      node.gpus = Array.from({ length: gpu / wholeGpu }, () => wholeGpu);
+      this.capacity.cpu += node.allocatable.cpuMilli;
+      this.capacity.gpu += gpu;
+    }
+  }
+
+  setReady(node: ScenarioNode, ready: boolean): void {
+    const object = nodeObject(node, ready), key = keyOf(resources.nodes, object);
+    updateView(this.#view, { type: 'MODIFIED', key, object, previous: null, revision: revision(0) });
+  }
+
+  /** Schedules a new pod. */
+  place(template: Template): Binding | Rejection {
+    const pod = this.#newPod(template), candidate = candidateOf(pod);
+    const placement = placePod(candidate, this.#view, this.#profile);
+    if (placement.node === null) return placement;
+    const { node } = placement, { chooseDevices = tightestDevices } = this.#options;
+    const binding = {
+      node, key: keyOf(resources.pods, pod), cpu: candidate.request.cpuMilli, gpu: gpuRequestOf(candidate),
+      devices: chooseDevices(candidate, this.#view.nodes.get(node) as NodeView),
+    };
+    assumePod(this.#view, binding.key, pod, node);
+    this.#account(binding, 1);
+    return binding;
+  }
+
+  remove(binding: Binding): void {
+    forgetPod(this.#view, binding.key);
+    this.#account(binding, -1);
+  }
+
+  #account({ node: name, cpu, gpu, devices }: Binding, sign: number): void {
+    const node = this.#view.nodes.get(name) as NodeView;
+    if (gpu > 0) node.gpus = adjusted(node.gpus ?? [], devices, -sign * perDevice(gpu));
+    this.allocated.cpu += sign * cpu;
+    this.allocated.gpu += sign * gpu;
+  }
+
+  #newPod(template: Template): Pod {
+    let prototype = this.#prototypes.get(template);
+    if (prototype === undefined) {
+      this.#prototypes.set(template, prototype = podObject(template, this.#options.spread));
+      this.#view.namespaces.set(template.namespace, { 'kubernetes.io/metadata.name': template.namespace });
+    }
+    const name = `pod-${this.#pods += 1}`, uid = `${hash32(this.#options.seed, this.#pods)}-${name}`;
+    return { ...prototype, metadata: { ...prototype.metadata, name, uid } };
+  }
+}
+
+const maxPerNodeFilter: Filter = {
+  name: 'MaxPerNode',
+  room: true,
+  helpedBy: ({ type }) => type === 'roomFreed',
+  prepare({ pod, owner }) {
+    const limit = pod.metadata.annotations?.[maxPerNodeAnnotation], reasons = ['node(s) had too many replicas'];
+    if (limit === undefined || owner === null) return null;
+    return ({ owners }) => ((owners.get(owner) ?? 0) < Number(limit) ? content : reasons);
+  },
+};
+
+const unstored = { uid: '', resourceVersion: '', creationTimestamp: '' };
+
+function nodeObject({ name, labels, taints, capacity }: ScenarioNode, ready: boolean): Node {
+  const allocatable = {
+    ...capacity.extended, cpu: `${capacity.cpuMilli}m`, memory: `${capacity.memoryBytes}`, pods: `${capacity.pods}`,
+    'ephemeral-storage': `${capacity.ephemeralStorageBytes ?? 0}`,
+  };
+  const platform = { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64' };
+  return {
+    apiVersion: 'v1', kind: 'Node', metadata: { ...unstored, name, labels: { ...platform, ...labels } },
+    spec: { taints: ready ? taints : [...taints, { ...unreachable, effect: 'NoSchedule' }] },
+    status: { allocatable, conditions: [{ type: 'Ready', status: ready ? 'True' : 'Unknown' }] },
+  };
+}
+
+function podObject({ service, namespace, labels, spec }: Template, topologyKey: string | undefined): Pod {
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { ...unstored, name: '', namespace, labels }, spec };
+  if (service === null) return pod;
+  const { name, maxPerNode } = service;
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: name, controller: true }];
+  const annotations = maxPerNode === undefined ? {} : { [maxPerNodeAnnotation]: `${maxPerNode}` };
+  const topologySpreadConstraints = [...spec.topologySpreadConstraints ?? []];
+  if (topologyKey !== undefined) {
+    const labelSelector = { matchLabels: labels };
+    topologySpreadConstraints.push({ topologyKey, labelSelector, maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway' });
+  }
+  const metadata = { ...pod.metadata, ownerReferences, annotations };
+  return { ...pod, metadata, spec: { ...spec, topologySpreadConstraints } };
+}
+
+/** The `cpuAllocated` and `gpuAllocated` metrics, for the resources that the cluster has. */
+export function allocationMetrics(allocated: Amounts, capacity: Amounts): Record<string, number> {
+  const present = (['cpu', 'gpu'] as const).filter((resource) => capacity[resource] > 0);
+  return Object.fromEntries(present.map((each) => [`${each}Allocated`, (100 * allocated[each]) / capacity[each]]));
+}

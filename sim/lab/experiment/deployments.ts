@@ -1,0 +1,58 @@
+// Reads a Deployment manifest as the API server would, and refuses what the lab's model can't honour.
+
+import { gpuRequestOf } from '../../../actors/leader/scheduler/policies.ts';
+import { decodeAs } from '../../../cluster/api/write/write.ts';
+import { deployment } from '../../../cluster/api/resources/deployment.ts';
+import { isProblem } from '../../../cluster/protocol/status.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import type { Json } from '../../../cluster/objects/json.ts';
+import { requestOf } from '../../../cluster/objects/requests.ts';
+import { claimNamesOf } from '../../../cluster/objects/storage.ts';
+import type { Deployment } from '../../../cluster/objects/types.ts';
+import type { Manifest } from '../../scenario/manifests.ts';
+import { isGpuAmount } from '../model/types.ts';
+import type { Template } from '../model/types.ts';
+import { mistake } from './section.ts';
+import type { Section } from './section.ts';
+
+export interface ReplicaGroup { readonly template: Template; readonly replicas: number }
+
+const otherWorkloads = ['Pod', 'ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'];
+const podSpecPath = ['spec', 'template', 'spec'];
+
+/** Null for an object that makes no pods. */
+export function readDeployment(manifest: Manifest, section: Section): ReplicaGroup | null {
+  const { kind } = manifest.object;
+  const unsupported = (what: string, ...path: string[]): Error =>
+    mistake(manifest, path, `the lab does not model ${what}; remove it, or write a scenario for \`shoal sim run\``);
+  if (otherWorkloads.includes(kind)) throw unsupported(`a ${kind}`, 'kind');
+  if (kind !== 'Deployment') {
+    section.note(`${kind} manifests were skipped.`);
+    return null;
+  }
+  const object = validated(manifest), { namespace = 'default', name } = object.metadata;
+  const { replicas = 1, template: { metadata, spec } } = object.spec;
+  for (const field of ['priorityClassName', 'priority', 'nodeName', 'schedulingGates']) {
+    if (at(spec, field)) throw unsupported(field, ...podSpecPath, field);
+  }
+  if (claimNamesOf({ ...object, spec, status: {} }).length > 0) throw unsupported('a claim', ...podSpecPath, 'volumes');
+  if (!isGpuAmount(gpuRequestOf({ request: requestOf({ spec }) }) / 1000)) {
+    throw mistake(manifest, podSpecPath, 'request whole GPUs, or a fraction of one');
+  }
+  const service = { name: namespace === 'default' ? name : `${namespace}/${name}`, minReady: 1 };
+  return { replicas, template: { service, namespace, labels: metadata?.labels ?? {}, spec } };
+}
+
+function validated(manifest: Manifest): Deployment {
+  const decoded = decodeAs({ value: manifest.object as unknown as Json, duplicates: [] }, deployment);
+  if (isProblem(decoded)) throw mistake(manifest, [], decoded.problem.message ?? 'invalid');
+  const [complaint] = decoded.complaints;
+  if (complaint !== undefined) throw mistake(manifest, pathOf(complaint.split('"')[1] ?? ''), complaint);
+  const object = deployment.defaults(decoded.value as unknown as Deployment);
+  const [cause] = deployment.validate(object, null);
+  if (cause !== undefined) throw mistake(manifest, pathOf(cause.field ?? ''), cause.message ?? 'invalid');
+  return object as Deployment;
+}
+
+const pathOf = (field: string): (string | number)[] =>
+  (field.match(/[^.[\]]+/g) ?? []).map((step) => (/^\d+$/.test(step) ? Number(step) : step));

@@ -1,0 +1,110 @@
+// Reads an experiment with its traces and manifests, and lists its runs. The result is plain data for the workers.
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
+import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
+import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
+import { decodeText } from '../../../cluster/objects/text.ts';
+import { BadInput } from '../../artefact.ts';
+import { readChecked } from '../../scenario/file.ts';
+import { expandNodes } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { labLimits } from '../model/limits.ts';
+import { experimentSchema } from '../model/schema.ts';
+import type { ClusterSpec, ExperimentSpec, PolicySpec } from '../model/schema.ts';
+import { version } from '../model/version.ts';
+import type { Run } from '../results/compare.ts';
+import { readTrace, sha256 } from '../traces/csv.ts';
+import type { Provenance } from '../traces/csv.ts';
+import { alibaba2018Nodes, openbNodes } from '../traces/nodes.ts';
+import { checkFailures, loadFailures } from './failures.ts';
+import type { Failures } from './failures.ts';
+import { checkDomain, mistake } from './section.ts';
+import type { Section } from './section.ts';
+import { loadWorkload } from './workload.ts';
+import type { Workload } from './workload.ts';
+
+export interface Experiment {
+  readonly name: string;
+  readonly file: string;
+  readonly source: string;
+  readonly spec: ExperimentSpec;
+  readonly clusters: ReadonlyMap<string, readonly ScenarioNode[]>;
+  readonly workloads: ReadonlyMap<string, Workload>;
+  readonly failures: ReadonlyMap<string, Failures>;
+  readonly traces: readonly Provenance[];
+  /** What a reader of the results must know about the inputs. */
+  readonly notes: readonly string[];
+  readonly runs: readonly Run[];
+}
+
+/** Traces are looked for in `dataDir`, and all other files beside the experiment. Throws `BadInput`. */
+export function loadExperiment(file: string, dataDir = dirname(file)): Experiment {
+  const { value: spec, locate } = readChecked(file, experimentSchema);
+  const traces = new Map<string, Provenance>(), notes = new Set<string>();
+  const sectionAt = (...prefix: string[]): Section => ({
+    baseDir: dirname(file),
+    durationMs: spec.duration,
+    locate: (path) => locate([...prefix, ...path]),
+    note: (text) => notes.add(text),
+    readTrace(path, format) {
+      const { items, provenance } = readTrace(isAbsolute(path) ? path : join(dataDir, path), format);
+      traces.set(JSON.stringify(provenance), { ...provenance, file: path });
+      return items;
+    },
+  });
+  function loadEach<S, T>(axis: string, specs: Record<string, S>, load: (spec: S, section: Section) => T): Map<string, T> {
+    return new Map(Object.entries(specs).map(([name, each]) => [name, load(each, sectionAt(axis, name))]));
+  }
+  const clusters = loadEach('clusters', spec.clusters, loadCluster);
+  const workloads = loadEach('workloads', spec.workloads, loadWorkload);
+  const failures = loadEach('failures', spec.failures, loadFailures);
+  const policies = loadEach('policies', spec.policies, (policy, section) => {
+    for (const nodes of clusters.values()) checkDomain(section, ['spread'], policy.spread, nodes);
+    return [policy, policyFiles(policy, section.baseDir).map((path) => sha256(readFileSync(path)))];
+  });
+  const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
+  for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
+  return {
+    name: basename(file, extname(file)), file, source: decodeText(readFileSync(file)) ?? '', spec,
+    clusters, workloads, failures, traces: [...traces.values()], notes: [...notes],
+    runs: listRuns(spec, [clusters, workloads, failures, policies]),
+  };
+}
+
+/** The policy's module, or those arguments of its program that name files beside the experiment. */
+export function policyFiles({ scheduler }: PolicySpec, baseDir: string): string[] {
+  if (typeof scheduler === 'string') return [];
+  const words = scheduler.module === undefined ? scheduler.program?.filter((word) => !isAbsolute(word)) : [scheduler.module];
+  return (words ?? []).map((word) => resolve(baseDir, word)).filter((path) => existsSync(path) && statSync(path).isFile());
+}
+
+function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unknown>[]): Run[] {
+  const count = axes.reduce((product, { size }) => product * size, spec.seeds.length);
+  if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
+  const common = [version, spec.duration, spec.startup, spec.detection].join();
+  let cells = [{ names: [] as string[], hash: common }];
+  for (const axis of axes) {
+    const choices = [...axis].map((entry) => ({ name: entry[0], hash: sha256(JSON.stringify(entry)) }));
+    cells = cells.flatMap((cell) => choices.map(({ name, hash }) => ({ names: [...cell.names, name], hash: cell.hash + hash })));
+  }
+  return cells.flatMap(({ names: [cluster = '', workload = '', failures = '', policy = ''], hash }) =>
+    spec.seeds.map((seed) => ({ id: sha256(hash + seed).slice(0, 20), cluster, workload, failures, policy, seed })));
+}
+
+function loadCluster({ nodes: groups, trace }: ClusterSpec, section: Section): readonly ScenarioNode[] {
+  const imported = trace === undefined ? [] : section.readTrace(trace.file,
+    trace.format === 'openb' ? openbNodes() : alibaba2018Nodes(quantityValue(trace.memory) ?? 0));
+  if (groups.reduce((sum, { count = 1 }) => sum + count, imported.length) > labLimits.nodesMax) {
+    throw mistake(section, [], `a cluster may have at most ${labLimits.nodesMax} nodes`);
+  }
+  const nodes = [...imported, ...expandNodes(groups)], names = new Set<string>();
+  for (const { name, capacity } of nodes) {
+    if (names.has(name)) throw mistake(section, ['nodes'], `two nodes are named ${name}; give each group its own name`);
+    names.add(name);
+    const gpus = (quantityMilli(capacity.extended?.[gpuResource] ?? '0') ?? 0) / 1000;
+    if (Number.isInteger(gpus) && gpus <= labLimits.gpusPerNodeMax) continue;
+    throw mistake(section, [], `${name} has ${gpus} GPUs; expected a whole number up to ${labLimits.gpusPerNodeMax}`);
+  }
+  return nodes;
+}

@@ -1,0 +1,26 @@
+// What the loader of one named cluster, workload or set of failures gets from the experiment around it.
+
+import type { YamlPath } from '../../../cluster/objects/yaml.ts';
+import { BadInput } from '../../artefact.ts';
+import type { Locate } from '../../scenario/file.ts';
+import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { TraceFormat } from '../traces/csv.ts';
+
+export interface Section {
+  readonly baseDir: string;
+  readonly durationMs: number;
+  readonly locate: Locate;
+  /** Adds a caveat to the results. */
+  note(text: string): void;
+  readTrace<T extends object>(file: string, format: TraceFormat<T>): readonly T[];
+}
+
+export const mistake = ({ locate }: Pick<Section, 'locate'>, path: YamlPath, message: string): BadInput =>
+  new BadInput(`${locate(path)}: ${message}`);
+
+export function checkDomain(
+  section: Section, path: YamlPath, label: string | undefined, nodes: readonly ScenarioNode[],
+): void {
+  if (label === undefined || nodes.some(({ labels }) => Object.hasOwn(labels, label))) return;
+  throw mistake(section, path, `no node has the label ${label}; add "zones" or "labels" to each cluster's nodes`);
+}

@@ -1,0 +1,23 @@
+// Bounds of experiments. They turn a mistaken unit into an error instead of an exhausted heap.
+
+export const labLimits = {
+  /** Nodes of one cluster. */
+  nodesMax: 100_000,
+  gpusPerNodeMax: 1_024,
+  /** Replicas of one run, at about 2 kB each. */
+  replicasMax: 1_000_000,
+  /** Node outages of one run. */
+  outagesMax: 2_000_000,
+  /** Runs of one experiment; each leaves a file. */
+  runsMax: 100_000,
+  /** Bytes of a trace, which is read whole. */
+  traceBytesMax: 256 * 2 ** 20,
+  /** Lines of titles and blanks that may precede a trace's header. */
+  preambleLinesMax: 20,
+  /** Node states whose FGD scores are cached. */
+  fgdStatesMax: 20_000,
+  /** Points of a run's curve. */
+  curvePoints: 130,
+  /** Bytes of the files sent with a Job: a ConfigMap holds 1 MiB. */
+  jobFilesBytesMax: 2 ** 20,
+} as const;

@@ -1,0 +1,103 @@
+// The experiment file: clusters × workloads × failures × policies × seeds.
+
+import { z } from 'zod';
+import { builtInPolicies } from '../../../actors/leader/scheduler/policies.ts';
+import { schedulerSchemaFor } from '../../policy/load.ts';
+import { faultRule } from '../../scenario/faults.ts';
+import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/nodes.ts';
+import {
+  count, duration, labelKey, labelValue, objectName, positiveDuration, quantity, timings,
+} from '../../scenario/values.ts';
+import { distribution } from './distribution.ts';
+import { labLimits } from './limits.ts';
+import { metricNames } from './metrics.ts';
+import { isGpuAmount } from './types.ts';
+
+const file = z.string().min(1);
+const shortLabels = new Map([['node', hostnameLabel], ['zone', zoneLabel]]);
+const domain = labelKey.transform((key) => shortLabels.get(key) ?? key).describe('node, zone, or any node label.');
+
+const cluster = z.strictObject({
+  nodes: z.array(nodeGroup).default([]),
+  trace: z.discriminatedUnion('format', [
+    z.strictObject({ format: z.literal('openb'), file }),
+    z.strictObject({
+      format: z.literal('alibaba2018'), file,
+      memory: quantity.describe('The memory of the largest machine. The trace only has shares of it.'),
+    }),
+  ]).optional(),
+}).refine(({ nodes, trace }) => nodes.length > 0 || trace !== undefined, 'give nodes or a trace');
+
+const requests = {
+  cpu: quantity.prefault('100m'),
+  memory: quantity.prefault('128Mi'),
+  gpu: z.number().min(0).refine(isGpuAmount, 'expected whole GPUs, or a fraction of one').default(0),
+  nodeSelector: z.record(labelKey, labelValue).default({}),
+};
+
+const workload = z.strictObject({
+  services: z.array(z.strictObject({
+    name: objectName.max(50),
+    count: z.int().min(1).optional().describe('This many alike services, named NAME-1, NAME-2 and so on.'),
+    replicas: z.int().min(1).default(1),
+    minReady: z.int().min(1).default(1),
+    maxPerNode: z.int().min(1).optional(),
+    ...requests,
+  }).refine((each) => each.minReady <= each.replicas, 'minReady must not exceed replicas')).default([]),
+  tasks: z.array(z.strictObject({ every: distribution, for: distribution, ...requests })).default([]),
+  manifests: z.array(file).default([]).describe('Files with Deployments.'),
+  trace: z.strictObject({ format: z.enum(['openb', 'dlrm']), file }).optional(),
+  fill: z.strictObject({ resource: z.enum(['gpu', 'cpu']), percent: z.number().min(1).max(1_000) }).optional()
+    .describe('Ignore time: resample the pods until their requests reach this share of capacity.'),
+}).refine((each) => each.services.length + each.tasks.length + each.manifests.length > 0 || each.trace !== undefined,
+  'give services, tasks, manifests or a trace');
+
+const failures = z.strictObject({
+  faults: z.array(faultRule).default([]),
+  random: z.array(z.strictObject({ domain: domain.prefault('node'), uptime: distribution, downtime: distribution }))
+    .default([]),
+  trace: z.strictObject({ format: z.literal('lanl'), file, system: count }).optional(),
+});
+
+const schedulers = [...builtInPolicies.keys(), 'fgd'];
+
+const policySettings = z.strictObject({
+  scheduler: schedulerSchemaFor(schedulers).default('default'),
+  timings: timings.prefault('shoal'),
+  spread: domain.optional().describe('Prefer to spread each service over nodes, zones, or any node label.'),
+});
+
+const policy = z.union([
+  z.enum([...schedulers, 'kubernetes'])
+    .transform((name) => policySettings.parse(name === 'kubernetes' ? { timings: name } : { scheduler: name })),
+  policySettings,
+], `expected ${schedulers.join(', ')}, kubernetes, or a mapping with scheduler, timings or spread`);
+
+/** Names become parts of file names. */
+const name = z.string().regex(/^[a-z][a-z0-9.-]{0,39}$/, 'use up to 40 of a-z, 0-9, "-" and ".", starting with a letter');
+
+const named = <T extends z.ZodType>(item: T): z.ZodRecord<typeof name, T> =>
+  z.record(name, item).refine((items) => Object.keys(items).length > 0, 'give at least one');
+
+const seeds = z.union([
+  z.int().min(1).max(labLimits.runsMax).transform((length) => Array.from({ length }, (_, i) => i + 1)),
+  z.array(count).min(1).refine((list) => new Set(list).size === list.length, 'a seed appears twice'),
+], 'expected a number of seeds, or a list of seeds');
+
+export const experimentSchema = z.strictObject({
+  clusters: named(cluster),
+  workloads: named(workload),
+  failures: named(failures).prefault({ none: {} }),
+  policies: named(policy),
+  seeds: seeds.prefault(10),
+  duration: positiveDuration.prefault('1d'),
+  startup: duration.prefault('5s').describe('From binding a pod, or its node coming back, until it is ready.'),
+  detection: duration.prefault('5s').describe('How long gossip takes to declare a silent node dead.'),
+  metrics: z.array(z.enum(metricNames)).min(1).optional().describe('What to print and plot. Files hold all metrics.'),
+});
+
+export type ExperimentSpec = z.output<typeof experimentSchema>;
+export type ClusterSpec = z.output<typeof cluster>;
+export type WorkloadSpec = z.output<typeof workload>;
+export type FailuresSpec = z.output<typeof failures>;
+export type PolicySpec = z.output<typeof policySettings>;

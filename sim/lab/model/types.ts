@@ -1,0 +1,39 @@
+// What a run is made of, once traces have been read and random choices drawn.
+
+import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
+import type { Labels } from '../../../cluster/objects/selector.ts';
+import type { PodSpec, ResourceList } from '../../../cluster/objects/types.ts';
+
+/** Shared by all replicas that ask for the same. */
+export interface Template {
+  /** The service that it belongs to, or null for a task that stands alone. */
+  readonly service: Service | null;
+  readonly namespace: string;
+  readonly labels: Labels;
+  readonly spec: PodSpec;
+}
+
+export interface Service {
+  readonly name: string;
+  /** The service is down while fewer replicas are ready, unless it wants fewer. */
+  readonly minReady: number;
+  readonly maxPerNode?: number | undefined;
+}
+
+/** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. */
+export interface Replica { readonly template: Template; readonly fromMs: number; readonly untilMs: number }
+
+export interface Outage { readonly node: string; readonly fromMs: number; readonly untilMs: number }
+
+export const gpuModelLabel = 'nvidia.com/gpu.product';
+
+/** `gpu` is a whole number of devices, or a fraction of one. */
+export function podSpecOf(cpu: string, memory: string, gpu: number): PodSpec {
+  const requests: ResourceList = { cpu, memory, ...gpu > 0 ? { [gpuResource]: `${Math.ceil(gpu * 1000 - 1e-6)}m` } : {} };
+  return { containers: [{ name: 'main', image: 'none', resources: { requests } }] };
+}
+
+export const isGpuAmount = (gpu: number): boolean => gpu < 1 || Number.isInteger(gpu);
+
+export const templateOf = (spec: PodSpec, service: Service | null = null): Template =>
+  ({ service, namespace: 'default', labels: service === null ? {} : { app: service.name }, spec });

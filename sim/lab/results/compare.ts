@@ -1,0 +1,67 @@
+// Compares policies seed by seed. Every policy meets the same workload and failures for a seed, so differences
+// are paired, which removes the variation between seeds.
+
+import { metricNames, metrics } from '../model/metrics.ts';
+import type { Measurement, MetricName } from '../model/metrics.ts';
+import { estimate } from './statistics.ts';
+import type { Estimate } from './statistics.ts';
+
+/** The conditions under which policies are compared. */
+export interface Case { readonly cluster: string; readonly workload: string; readonly failures: string }
+
+export interface Run extends Case {
+  readonly policy: string;
+  readonly seed: number;
+  /** A hash of everything that decides the result. */
+  readonly id: string;
+}
+
+export type RunResult = Run & Measurement;
+
+export interface Comparison extends Case {
+  readonly metric: MetricName;
+  readonly policies: readonly (Estimate & { readonly policy: string })[];
+  /** `policy` minus `baseline`, for every pair. */
+  readonly differences: readonly Difference[];
+  /** The policy that is better than each of the others, if there is one. */
+  readonly winner: string | null;
+}
+
+export interface Difference extends Estimate {
+  readonly policy: string;
+  readonly baseline: string;
+  /** Null unless the interval excludes zero. */
+  readonly better: string | null;
+}
+
+export const caseName = ({ cluster, workload, failures }: Case): string => `${cluster}_${workload}_${failures}`;
+
+export const caseTitle = ({ cluster, workload, failures }: Case): string =>
+  `cluster ${cluster}, workload ${workload}, failures ${failures}`;
+
+export function compare(results: readonly RunResult[]): Comparison[] {
+  return [...Map.groupBy(results, caseName).values()]
+    .flatMap((runs) => metricNames.flatMap((metric) => compareMetric(runs, metric) ?? []));
+}
+
+function compareMetric(runs: readonly RunResult[], metric: MetricName): Comparison | null {
+  const incomplete = new Set(runs.filter((run) => run.metrics[metric] === undefined).map(({ seed }) => seed));
+  const usable = runs.filter(({ seed }) => !incomplete.has(seed));
+  if (usable[0] === undefined) return null;
+  const samples = [...Map.groupBy(usable, ({ policy }) => policy)].map(([policy, own]) =>
+    ({ policy, values: own.toSorted((a, b) => a.seed - b.seed).map((run) => run.metrics[metric] ?? 0) }));
+  const differences = samples.flatMap((base, at) => samples.slice(at + 1).map(({ policy, values }): Difference => {
+    const difference = estimate(values.map((value, i) => subtract(value, base.values[i] ?? 0)));
+    const [low, high] = difference.interval ?? [0, 0];
+    const ahead = (difference.mean > 0) === (metrics[metric].better === 'higher') ? policy : base.policy;
+    return { policy, baseline: base.policy, ...difference, better: low > 0 || high < 0 ? ahead : null };
+  }));
+  const winner = samples.find(({ policy }) =>
+    differences.length > 0 && differences.filter(({ better }) => better === policy).length === samples.length - 1);
+  const { cluster, workload, failures } = usable[0];
+  const policies = samples.map(({ policy, values }) => ({ policy, ...estimate(values) }));
+  return { cluster, workload, failures, metric, policies, differences, winner: winner?.policy ?? null };
+}
+
+/** Floating-point noise must not decide a winner. */
+const subtract = (a: number, b: number): number => (Math.abs(a - b) <= 1e-10 * Math.abs(a) ? 0 : a - b);

@@ -1,0 +1,48 @@
+// The results folder. Each finished run is a file named by its id, so an interrupted or extended experiment only
+// executes what is missing, and a changed one never reuses a stale result.
+
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { BadInput } from '../../artefact.ts';
+import { metricNames } from '../model/metrics.ts';
+import type { Run, RunResult } from './compare.ts';
+
+const runResult = z.object({
+  id: z.string(), cluster: z.string(), workload: z.string(), failures: z.string(), policy: z.string(), seed: z.number(),
+  metrics: z.partialRecord(z.enum(metricNames), z.number()),
+  curve: z.object({ xLabel: z.string(), yLabel: z.string(), points: z.array(z.tuple([z.number(), z.number()])) }),
+});
+
+/** Null for anything else, such as a torn file or another line of a pod's log. */
+export function parseResult(line: string): RunResult | null {
+  try {
+    return runResult.parse(JSON.parse(line.slice(line.indexOf('{'))));
+  } catch {
+    return null;
+  }
+}
+
+const pathOf = (dir: string, { id }: Run): string => join(dir, 'runs', `${id}.json`);
+
+export function savedResult(dir: string, run: Run): RunResult | null {
+  return existsSync(pathOf(dir, run)) ? parseResult(readFileSync(pathOf(dir, run), 'utf8')) : null;
+}
+
+export function saveResult(dir: string, result: RunResult): void {
+  writeWhole(pathOf(dir, result), `${JSON.stringify(result)}\n`);
+}
+
+export function forgetResult(dir: string, run: Run): void {
+  rmSync(pathOf(dir, run), { force: true });
+}
+
+export function writeWhole(path: string, text: string): void {
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(`${path}.${process.pid}`, text);
+    renameSync(`${path}.${process.pid}`, path);
+  } catch (error) {
+    throw new BadInput(`cannot write ${path}: ${(error as Error).message}; choose another folder with --out`);
+  }
+}

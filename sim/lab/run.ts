@@ -1,0 +1,46 @@
+// Executes one run of an experiment. The workload and the failures depend on the seed but never on the policy.
+
+import { dirname } from 'node:path';
+import { builtInPolicies, gpuRequestOf } from '../../actors/leader/scheduler/policies.ts';
+import { assert } from '../../cluster/assert.ts';
+import type { Random } from '../../cluster/random.ts';
+import { loadPolicy } from '../policy/load.ts';
+import { LabCluster } from './engine/cluster.ts';
+import { createFgd } from './engine/fgd.ts';
+import { runFill } from './engine/fill.ts';
+import { deviceOptions } from './engine/gpus.ts';
+import type { DeviceChooser } from './engine/gpus.ts';
+import { Timeline } from './engine/timeline.ts';
+import { drawOutages } from './experiment/failures.ts';
+import type { Experiment } from './experiment/load.ts';
+import { drawReplicas } from './experiment/workload.ts';
+import { randomFor } from './model/distribution.ts';
+import type { Run, RunResult } from './results/compare.ts';
+
+export async function executeRun(experiment: Experiment, run: Run): Promise<RunResult> {
+  const { duration: durationMs, startup: startupMs, detection: detectionMs, policies } = experiment.spec;
+  const nodes = experiment.clusters.get(run.cluster), workload = experiment.workloads.get(run.workload);
+  const failures = experiment.failures.get(run.failures), settings = policies[run.policy];
+  assert(nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
+    'a run names parts of its experiment');
+  const { seed } = run, { scheduler, timings, spread } = settings;
+  const replicas = drawReplicas(workload, seed, durationMs);
+  const name = typeof scheduler === 'string' ? scheduler : scheduler.policy;
+  const fgd = name === 'fgd' ? createFgd(replicas) : null;
+  const chooseDevices = name === 'random' ? anyDevices(randomFor(seed, 'devices')) : fgd?.chooseDevices;
+  const builtIns = fgd === null ? builtInPolicies : new Map([['fgd', fgd.policy]]);
+  const { policy, close } = await loadPolicy(scheduler, dirname(experiment.file), builtIns);
+  try {
+    const cluster = new LabCluster(nodes, { policy, seed, spread, chooseDevices });
+    if (workload.fill !== undefined) return { ...run, ...runFill(cluster, replicas, workload.fill, randomFor(seed, 'fill')) };
+    const timeline = new Timeline(cluster, { durationMs, startupMs, detectionMs, timings });
+    return { ...run, ...timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs)) };
+  } finally {
+    close();
+  }
+}
+
+const anyDevices = (random: Random): DeviceChooser => (pod, { gpus }) => {
+  const options = deviceOptions(gpus ?? [], gpuRequestOf(pod));
+  return options[random.below(options.length)] ?? [];
+};

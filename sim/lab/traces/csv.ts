@@ -1,0 +1,140 @@
+// Reads a trace as published, or as a spreadsheet saved it again. A row that lacks a value is left out and recorded;
+// a value that can't be read for certain stops the import.
+
+import { createHash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { CsvError, parse } from 'csv-parse/sync';
+import { decodeText } from '../../../cluster/objects/text.ts';
+import { BadInput } from '../../artefact.ts';
+import { labLimits } from '../model/limits.ts';
+import { parseDate, parseNumber } from './cells.ts';
+
+export interface TraceFormat<T> {
+  readonly columns: readonly string[];
+  /** The file may have no header; the columns are then in the order given. */
+  readonly headerless?: true;
+  /** Returns the item, or the reason to leave the row out. */
+  read(row: Row): T | string;
+}
+
+export interface Row {
+  text(column: string): string;
+  /** Without `ifEmpty`, an empty cell leaves the row out. */
+  number(column: string, ifEmpty?: number): number;
+  dateMs(column: string): number;
+}
+
+export interface Provenance {
+  readonly file: string;
+  readonly sha256: string;
+  readonly rowsUsed: number;
+  /** `lines` lists every line left out, as ranges: `4-7,12`. */
+  readonly leftOut: readonly { readonly reason: string; readonly rows: number; readonly lines: string }[];
+}
+
+export interface Trace<T> { readonly items: readonly T[]; readonly provenance: Provenance }
+
+class EmptyCell extends Error {}
+
+export const sha256 = (data: Uint8Array | string): string => createHash('sha256').update(data).digest('hex');
+
+export function readTrace<T extends object>(file: string, format: TraceFormat<T>): Trace<T> {
+  const bytes = readBytes(file);
+  const text = (decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes)).replaceAll(/\r\n?/g, '\n');
+  const layout = findLayout(file, text, format), items: T[] = [], leftOut = new Map<string, number[]>();
+  function take(cells: string[], { lines: line }: { lines: number }): null {
+    const item = isHeader(cells, format) ? 'repeated header' : readRow(format, rowOf(cells, layout, `${file}:${line}`));
+    if (typeof item !== 'string') items.push(item);
+    else if (leftOut.has(item)) leftOut.get(item)?.push(line);
+    else leftOut.set(item, [line]);
+    return null;
+  }
+  try {
+    parse(text, { ...lenient, delimiter: layout.delimiter, from_line: layout.firstLine, on_record: take });
+  } catch (error) {
+    throw error instanceof CsvError ? new BadInput(`${file}: ${error.message}`) : error;
+  }
+  const reasons = [...leftOut].map(([reason, lines]) => ({ reason, rows: lines.length, lines: ranges(lines) }));
+  if (items.length === 0) {
+    throw new BadInput([`${file} has no usable rows`, ...reasons.map((each) => `${each.rows} left out: ${each.reason}`)].join('; '));
+  }
+  return { items, provenance: { file, sha256: sha256(bytes), rowsUsed: items.length, leftOut: reasons } };
+}
+
+const lenient = { relax_column_count: true, relax_quotes: true, skip_records_with_empty_values: true };
+
+function readBytes(file: string): Uint8Array {
+  const { traceBytesMax } = labLimits;
+  try {
+    if (statSync(file).size > traceBytesMax) throw new Error(`it is larger than ${traceBytesMax / 2 ** 20} MiB`);
+    return readFileSync(file);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const cause = code === 'ENOENT' ? 'no such file; pass the folder that holds the traces with --data' : message;
+    throw new BadInput(`cannot read ${file}: ${cause}`);
+  }
+}
+
+interface Layout {
+  readonly delimiter: string;
+  readonly firstLine: number;
+  readonly width: number;
+  readonly positions: ReadonlyMap<string, number>;
+}
+
+/** Column names match whatever their case, spacing or remark in brackets. */
+const plain = (name: string): string => name.toLowerCase().replaceAll(/\(.*|[^a-z0-9]/g, '');
+
+const isHeader = (cells: readonly string[], { columns }: TraceFormat<unknown>): boolean =>
+  columns.every((column) => cells.some((cell) => plain(cell) === plain(column)));
+
+function findLayout(file: string, text: string, format: TraceFormat<unknown>): Layout {
+  const { columns, headerless } = format;
+  for (const [at, line] of text.split('\n', labLimits.preambleLinesMax).entries()) {
+    for (const delimiter of [',', ';', '\t', '|']) {
+      const [cells = []] = parse(line, { ...lenient, delimiter, skip_records_with_error: true });
+      const hasHeader = isHeader(cells, format);
+      if (!hasHeader && !(headerless && /^\s*\d/.test(cells[columns.length - 1] ?? ''))) continue;
+      const names = (hasHeader ? cells : columns).map(plain);
+      const twice = columns.find((column) => names.indexOf(plain(column)) !== names.lastIndexOf(plain(column)));
+      if (twice !== undefined) throw new BadInput(`${file}:${at + 1}: the column ${twice} appears twice; remove one`);
+      const positions = new Map(columns.map((column) => [column, names.indexOf(plain(column))]));
+      return { delimiter, firstLine: at + (hasHeader ? 2 : 1), width: cells.length, positions };
+    }
+  }
+  throw new BadInput(`${file}:1: expected a CSV file with the columns ${columns.join(', ')}`);
+}
+
+function rowOf(cells: readonly string[], { positions, delimiter, width }: Layout, place: string): Row {
+  if (cells.slice(width).some((cell) => cell.trim() !== '')) {
+    throw new BadInput(`${place}: expected ${width} cells but found ${cells.length}; quote values that contain "${delimiter}"`);
+  }
+  const text = (column: string): string => cells[positions.get(column) ?? -1]?.trim() ?? '';
+  function value(column: string, read: (cell: string) => number | null, expected: string, ifEmpty?: number): number {
+    const cell = text(column), found = cell === '' ? ifEmpty : read(cell);
+    if (found === undefined) throw new EmptyCell(`${column} is empty`);
+    if (found !== null) return found;
+    throw new BadInput(`${place}: ${column} is ${JSON.stringify(cell.slice(0, 40))}; expected ${expected}`);
+  }
+  return {
+    text,
+    number: (column, ifEmpty) => value(column, (cell) => parseNumber(cell, delimiter),
+      'a number of 0 or more, without thousands separators', ifEmpty),
+    dateMs: (column) => value(column, parseDate, 'a time such as 6/21/2005 10:54 or 2005-06-21 10:54'),
+  };
+}
+
+function readRow<T>(format: TraceFormat<T>, row: Row): T | string {
+  try {
+    return format.read(row);
+  } catch (error) {
+    if (error instanceof EmptyCell) return error.message;
+    throw error;
+  }
+}
+
+function ranges(lines: readonly number[]): string {
+  const starts = lines.filter((line, at) => lines[at - 1] !== line - 1);
+  const ends = lines.filter((line, at) => lines[at + 1] !== line + 1);
+  return starts.map((start, at) => (start === ends[at] ? `${start}` : `${start}-${ends[at]}`)).join(',');
+}
