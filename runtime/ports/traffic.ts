@@ -95,7 +95,9 @@ export function createTraffic(options: TrafficOptions): Traffic {
         update();
         return kernel.rulesLoaded();
       };
-      return createSandboxNetwork(leases, { bridgeFor: (uid) => kernel.bridgeFor(uid), loadRules });
+      return createSandboxNetwork(leases, {
+        subnet: () => plan.self?.subnet ?? null, bridgeFor: (uid) => kernel.bridgeFor(uid), loadRules,
+      });
     },
     onGateway: (listener) => void gatewayListeners.push(listener),
     async close() {

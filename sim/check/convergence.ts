@@ -21,6 +21,7 @@ import { feasibleNode } from './feasible.ts';
 import type { History } from './history.ts';
 import type { OracleName } from './oracle.ts';
 import { isOver, isWell } from './phases.ts';
+import { sharedAddress } from './pod-network.ts';
 import { misrouted } from './ports.ts';
 import { misreported } from './reports.ts';
 
@@ -321,7 +322,7 @@ function routes({ machines }: ConvergenceView, state: State): string | null {
     const stale = machine.routes.find(({ clusterIP }) => !known.has(clusterIP || 'None'));
     if (stale !== undefined) return `${machine.name} still routes ${stale.name}`;
   }
-  return null;
+  return sharedAddress(machines);
 }
 
 function orphans({ machines, lost, containers }: ConvergenceView, state: State): string | null {

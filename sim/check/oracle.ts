@@ -84,6 +84,8 @@ export const oracles = {
   'clean-up-first': 'what goes after what it holds goes after it',
   'ended-stays-ended': 'no container is made for a pod whose end is written down',
   'status-keeps-spec': 'who writes a status changes nothing else',
+  'unique-pod-addresses': 'no two nodes have the same pod subnet, and a node keeps its subnet',
+  'traffic-to-ready-only': 'a node routes a Service only to endpoints that are ready, or terminating but still serving',
   'dns-matches-state': 'a running peer resolves a Service to its cluster IP or ready endpoints, even without a quorum',
   'logs-are-true': 'the log of a container, read anywhere, is what it printed, or the beginning of it',
   'no-resurrection': 'news of a peer go forward, and only itself makes it younger than its death',

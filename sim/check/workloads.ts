@@ -9,6 +9,7 @@ import type { History } from './history.ts';
 import type { Report } from './oracle.ts';
 import { createOutagesOracle } from './outages.ts';
 import { createPlaces } from './places.ts';
+import { createSubnetCheck } from './pod-network.ts';
 import { createReleasesOracle } from './releases.ts';
 import { createRoomOracle } from './room.ts';
 import { createSpreadOracle } from './spread.ts';
@@ -27,6 +28,7 @@ export function createWorkloadsOracle(
   const places = createPlaces(history), room = createRoomOracle(report, history, places, nowMs);
   const spread = createSpreadOracle(report, history, places), told = createToldOracle(report);
   const releases = createReleasesOracle(report), outages = createOutagesOracle(report, history, nowMs);
+  const checkSubnets = createSubnetCheck(report);
 
   return {
     wrote(entries) { for (const entry of entries) outages.wrote(entry); },
@@ -34,6 +36,7 @@ export function createWorkloadsOracle(
       places.took(changes);
       outages.applied(seen, state, entry, changes);
       told.applied(fence !== undefined, state, changes);
+      checkSubnets(changes);
       releases.applied(changes);
       if (fence === undefined) return;
       room.applied(seen, state, ops, changes);

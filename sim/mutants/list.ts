@@ -4,11 +4,12 @@ import { apiMutants } from './api.ts';
 import { controllerMutants } from './controllers.ts';
 import { gossipMutants } from './gossip.ts';
 import type { Mutant } from './mutant.ts';
+import { networkMutants } from './network.ts';
 import { raftMutants } from './raft.ts';
 import { schedulerMutants } from './scheduler.ts';
 
 export const mutants: readonly Mutant[] = [
-  ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants,
+  ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

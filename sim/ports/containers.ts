@@ -53,6 +53,8 @@ export interface SimHostOptions {
   readonly random: Random;
   /** Two or three numbers that a machine's pod addresses begin with, e.g. `10.1.4`. */
   readonly addressPrefix: string;
+  /** Draws pod addresses from the pod network instead. Null if it has none to give. */
+  readonly podAddress?: (inUse: ReadonlySet<string>) => string | null;
   readonly faults?: Partial<ContainerFaults>;
   /** Replace the behaviour that a container's environment describes, and the drawn time of a pull. */
   readonly behaviourOf?: typeof behaviourOf;
@@ -215,6 +217,12 @@ export function createSimHost(options: SimHostOptions): SimHost {
     });
   }
 
+  function podAddress(): string | null {
+    addresses = (addresses % addressesMax) + 1;
+    if (options.podAddress === undefined) return `${options.addressPrefix}.${addresses + 1}`;
+    return options.podAddress(new Set([...sandboxes.values()].filter(({ running }) => running).map(({ ip }) => ip)));
+  }
+
   function createSandbox(spec: SandboxSpec, answer: Answer): void {
     const id = `sandbox-${spec.pod.uid}-${spec.attempt}`;
     if (!sandboxes.has(id)) {
@@ -222,8 +230,10 @@ export function createSimHost(options: SimHostOptions): SimHost {
         const message = 'failed to set up the network of the sandbox';
         return answer({ failure: { reason: 'CreatePodSandboxError', message, retry: true } });
       }
-      addresses = (addresses % addressesMax) + 1;
-      const ip = `${options.addressPrefix}.${spec.hostNetwork ? 1 : addresses + 1}`;
+      const ip = spec.hostNetwork ? `${options.addressPrefix}.1` : podAddress();
+      if (ip === null) {
+        return answer({ failure: { reason: 'CreatePodSandboxError', message: 'no pod address is free', retry: true } });
+      }
       const { pod, attempt } = spec;
       sandboxes.set(id, { id, pod, attempt, ip, running: true, createdAtMs: wallMs() });
     }

@@ -6,6 +6,7 @@ export interface SimTraffic {
   readonly port: TrafficPort;
   /** The table in force; the machine's kernel keeps it when the peer dies. */
   routes(): readonly Route[];
+  powerOff(): void;
 }
 
 export function createTraffic(): SimTraffic {
@@ -13,5 +14,6 @@ export function createTraffic(): SimTraffic {
   return {
     port: { apply(routes) { table = routes; } },
     routes: () => table,
+    powerOff() { table = []; },
   };
 }

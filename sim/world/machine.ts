@@ -35,6 +35,10 @@ import type { SimDns } from '../ports/dns.ts';
 import type { SimNetwork } from '../ports/network.ts';
 import type { SimTrace } from '../ports/trace.ts';
 import { createSimOutbound } from '../ports/outbound.ts';
+import { unreadyBackend } from '../check/pod-network.ts';
+import type { Report } from '../check/oracle.ts';
+import { createSimPodNetwork, simNetworkConfig } from '../ports/pod-network.ts';
+import type { SimPodNetwork } from '../ports/pod-network.ts';
 import { createTraffic } from '../ports/traffic.ts';
 import type { SimTraffic } from '../ports/traffic.ts';
 import type { Witness } from './witness.ts';
@@ -55,6 +59,7 @@ export interface Machine {
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly traffic: SimTraffic;
+  readonly podNetwork: SimPodNetwork;
   /** Through which its process calls into the world. */
   readonly fuse: Fuse;
   /** Called when it has blown and the process is gone. */
@@ -121,6 +126,7 @@ export interface MachineWorld {
   readonly network: SimNetwork;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
+  readonly report?: Report;
   readonly canary: Canary | null;
   readonly witness: Witness | null;
   /** Of a cluster that is formed from the beginning. */
@@ -166,6 +172,7 @@ export function createMachine(
       schedule: (ms, work) => { scheduler.at(scheduler.nowMs() + ms, work); },
       wallMs: () => Math.floor(worldEpochMs + scheduler.nowMs()),
       random: createRandom(seed), addressPrefix: `10.${244 + generation + high}.${low}`,
+      podAddress: (inUse) => machine.podNetwork.allocate(inUse),
       observe(what, container, ip) {
         const { containers, history, lifecycle } = world.checker();
         lifecycle.happened(what, container, ip);
@@ -175,6 +182,7 @@ export function createMachine(
       },
       ...world.nodes?.[number - 1]?.host,
     }),
+    podNetwork: createSimPodNetwork(),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
     blank: (number > 1 && plan.formed !== true) || generation > 0,
@@ -213,7 +221,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),
     disk: recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
-    traffic: machine.traffic.port, trace: world.trace.port(name),
+    traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
     once: world.once,
     probes: {
@@ -296,7 +304,21 @@ function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () =
     join: founds ? null : { address: door(), token: `${token.id}.${token.secret}` },
     founding: !founds ? [] : [{
       resource: resourceName('core/secrets'), object: secretFromToken(token, tokenExpiryMs),
-    }],
+    }, simNetworkConfig],
+  };
+}
+
+/** In a large cluster only so many nodes have their routes checked, since each check reads all endpoints. */
+const routeChecksMax = 16;
+
+function checkedTraffic(world: MachineWorld, machine: Machine): Ports['traffic'] {
+  return {
+    apply(routes) {
+      machine.traffic.port.apply(routes);
+      if (machine.life === null || machine.number > routeChecksMax) return;
+      const wrong = unreadyBackend(machine.life.peer.state(), routes);
+      if (wrong !== null) world.report?.('traffic-to-ready-only', `${machine.name} routes ${wrong}`);
+    },
   };
 }
 

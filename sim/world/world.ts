@@ -107,6 +107,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   };
   const once = createOnce(plan.peers);
   const inner: MachineWorld = {
+    report,
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -205,7 +206,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     crash(number, power = false) {
       const one = machine(number);
       halt(inner, one);
-      if (power) one.host.powerOff();
+      if (power) for (const part of [one.host, one.traffic, one.podNetwork]) part.powerOff();
     },
     retire(number) {
       const { life } = machine(number);

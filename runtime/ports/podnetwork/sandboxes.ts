@@ -1,6 +1,7 @@
 // What a container runtime needs to put its sandboxes on the pod network.
 
 import { contains } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { connect, vethName } from './bridge.ts';
 import type { Bridge } from './bridge.ts';
 import { attempt } from './command.ts';
@@ -18,11 +19,15 @@ export interface SandboxNetwork {
 export interface RunningSandbox extends Lease { readonly id: string; readonly pid: number }
 
 export interface BridgeKeeper {
+  /** The node's subnet, if it is known. */
+  subnet(): Subnet | null;
   /** Waits until the bridge is up and the pod's rules are known. Null if the cluster has no pod network. */
   bridgeFor(uid: string | null): Promise<Bridge | null>;
   /** Loads the rules for the current leases, or rejects. */
   loadRules(): Promise<void>;
 }
+
+const outsideSubnet = (ip: string): Error => new Error(`${ip} is not in this node's pod subnet`);
 
 export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): SandboxNetwork {
   /** The latest sandbox at each address, so this is bounded by the subnet. */
@@ -33,7 +38,7 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
     const veth = vethName(`${id}/${pid}`);
     if (await attempt('ip', ['-oneline', 'link', 'show', 'dev', veth, 'up'])) return;
     const bridge = await keeper.bridgeFor(uid);
-    if (bridge === null || !contains(bridge.subnet, ip)) throw new Error(`${ip} is not in this node's pod subnet`);
+    if (bridge === null || !contains(bridge.subnet, ip)) throw outsideSubnet(ip);
     await keeper.loadRules();
     await connect(bridge, veth, pid, ip);
   }
@@ -45,6 +50,9 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
       return bridge === null ? null : leases.allocate(bridge.subnet, uid, inUse);
     },
     attach(sandbox) {
+      // A Node that was deleted and has registered again has a new subnet, and another node may get the old one.
+      const subnet = keeper.subnet();
+      if (subnet !== null && !contains(subnet, sandbox.ip)) return Promise.reject(outsideSubnet(sandbox.ip));
       const process = `${sandbox.id}/${sandbox.pid}`, known = attachments.get(sandbox.ip);
       if (known?.process === process) return known.done;
       const done = attach(sandbox);

@@ -92,7 +92,11 @@ export class Kernel {
     if (plan === undefined || plan.self?.subnet) {
       throw new Error(`the pod network is not ready: ${this.#failures.get(setUpBridge) ?? 'see the peer\'s log'}`);
     }
-    if (plan.config === null) return null;
+    if (plan.config === null) {
+      this.#options.warn('the leader has not set up a pod network, so new pods go on Docker\'s bridge; '
+        + 'upgrade all peers, then restart those pods');
+      return null;
+    }
     throw new Error(`this node has no pod subnet; if the range ${JSON.stringify(plan.config.clusterCIDR)} is full `
       + 'or invalid, change clusterCIDR in the ConfigMap kube-system/shoal-network');
   }

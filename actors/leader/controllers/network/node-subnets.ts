@@ -8,16 +8,16 @@ import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../../cluster/objects/ipv4.ts';
 import {
-  networkConfigKey, parseClusterCidr, parseNetworkConfig,
+  defaultNetworkConfig, networkConfigKey, networkConfigObject, parseClusterCidr, parseNetworkConfig,
 } from '../../../../cluster/objects/network-config.ts';
 import { owningPeer, podSubnet } from '../../../../cluster/objects/node-network.ts';
-import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
-import type { ControllerDefinition, Reconciliation } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 
 const theKey = 'node-subnets/cluster';
 
@@ -37,16 +37,18 @@ function needsSubnet(node: Node): boolean {
   return !node.spec?.podCIDR && owningPeer(node) !== null;
 }
 
-function assignSubnets(state: State): Reconciliation {
+function assignSubnets(state: State, _: string, context: ReconcileContext): Reconciliation {
   const config = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey));
-  const range = parseClusterCidr(config?.clusterCIDR ?? '', contentsOf(state).serviceCidr);
+  const nodes = list<Node>(state, resources.nodes);
+  const taken = nodes.flatMap((node) => podSubnet(node) ?? []);
+  if (config === null) return restoreConfig(nodes, context);
+  const range = parseClusterCidr(config.clusterCIDR, contentsOf(state).serviceCidr);
   // A node without a subnet reports it in the events of its pods.
   if (typeof range === 'string') return nothing;
-  const nodes = list<Node>(state, resources.nodes);
   const waiting = nodes.filter(needsSubnet)
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion))
     .slice(0, podNetworkLimits.subnetsPerCommandMax);
-  const free = freeSubnets(range, nodes.flatMap((node) => podSubnet(node) ?? []));
+  const free = freeSubnets(range, taken);
   const ops = waiting.flatMap((node) => {
     const { value: subnet } = free.next();
     if (subnet === undefined) return [];
@@ -55,6 +57,15 @@ function assignSubnets(state: State): Reconciliation {
     return [updateOp(resources.nodes, node, { ...node, spec })];
   });
   return ops.length === 0 ? nothing : { steps: [{ ops }] };
+}
+
+/** Someone deleted the settings of a working pod network. Without them, new nodes would get no subnet. */
+function restoreConfig(nodes: readonly Node[], { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+  const [subnet] = nodes.filter((node) => owningPeer(node) !== null).flatMap((node) => podSubnet(node) ?? []);
+  if (subnet === undefined) return nothing;
+  const clusterCIDR = formatSubnet(subnetAround(subnet.base, 16));
+  const { resource, object } = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR });
+  return { steps: [{ ops: [createOp(resource, newborn(object, { uid: newUid(), nowWallMs }))] }] };
 }
 
 /** Starts after the highest subnet in use and wraps around, so that gaps left by removed nodes are filled last. */

@@ -1,0 +1,21 @@
+// Deliberate bugs in the pod network and in Services.
+
+import type { Mutant } from './mutant.ts';
+
+export const networkMutants: readonly Mutant[] = [
+  {
+    name: 'subnet-given-twice', area: 'controllers', oracle: 'unique-pod-addresses',
+    what: 'a node gets a subnet that another node has',
+    edits: [{
+      file: 'actors/leader/controllers/network/node-subnets.ts',
+      find: '!taken.some(', replace: '!taken.slice(1).some(',
+    }],
+    draw: { classes: ['crash', 'replace'], chaosOnly: true },
+  },
+  {
+    name: 'routes-to-unready', area: 'controllers', oracle: 'traffic-to-ready-only',
+    what: 'a Service without ready endpoints falls back to pods that are not ready',
+    edits: [{ file: 'actors/agents/service/backends.ts', find: 'if (!ready && !draining) continue;', replace: '' }],
+    draw: { classes: ['crash', 'containers'], chaosOnly: true },
+  },
+];

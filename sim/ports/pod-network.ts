@@ -1,0 +1,39 @@
+// The pod network port of the simulator: a node's plan, and the addresses that it hands out.
+
+import { formatAddress } from '../../cluster/objects/ipv4.ts';
+import { defaultNetworkConfig, networkConfigObject } from '../../cluster/objects/network-config.ts';
+import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
+
+export interface SimPodNetwork {
+  readonly port: PodNetworkPort;
+  /** The plan in force. It outlives the peer, but not a power failure. */
+  plan(): NetworkPlan | null;
+  /**
+   * Null while the node has no subnet or no free address. Unlike the real adapter, this gives every new sandbox
+   * a new address, which is the harder case for the kubelet and the endpoints.
+   */
+  allocate(inUse: ReadonlySet<string>): string | null;
+  powerOff(): void;
+}
+
+/** Has room for 16,384 nodes. */
+export const simNetworkConfig = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' });
+
+export function createSimPodNetwork(): SimPodNetwork {
+  let plan: NetworkPlan | null = null, next = 0;
+  return {
+    port: { configure(given) { plan = given; } },
+    plan: () => plan,
+    allocate(inUse) {
+      const subnet = plan?.self?.subnet;
+      if (!subnet) return null;
+      const usable = subnet.size - 3;
+      for (let tries = 0; tries < usable; tries++) {
+        const ip = formatAddress(subnet.base + 2 + (next++ % usable));
+        if (!inUse.has(ip)) return ip;
+      }
+      return null;
+    },
+    powerOff() { plan = null; },
+  };
+}
