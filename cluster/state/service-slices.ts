@@ -8,13 +8,13 @@ import type { State } from './state.ts';
 /** The state returns the same list until a slice changes. */
 const indexes = new WeakMap<readonly EndpointSlice[], ReadonlyMap<string, readonly EndpointSlice[]>>();
 
-/** The Service's IPv4 slices, sorted by name. */
-export function slicesOfService(state: State, { metadata }: Service): readonly EndpointSlice[] {
+/** The Service's slices of one address type, sorted by name. */
+export function slicesOfService(state: State, { metadata }: Service, addressType = 'IPv4'): readonly EndpointSlice[] {
   const slices = list<EndpointSlice>(state, resources.endpointSlices, metadata.namespace);
   const index = indexes.get(slices) ?? Map.groupBy(
-    slices.filter(({ addressType }) => addressType === 'IPv4'),
-    (slice) => slice.metadata.labels?.[serviceNameLabel] ?? '',
+    slices,
+    (slice) => `${slice.addressType}/${slice.metadata.labels?.[serviceNameLabel] ?? ''}`,
   );
   indexes.set(slices, index);
-  return index.get(metadata.name) ?? [];
+  return index.get(`${addressType}/${metadata.name}`) ?? [];
 }

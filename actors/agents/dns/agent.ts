@@ -1,7 +1,7 @@
 // Cluster DNS. Each peer answers from its own state, so discovery needs neither the leader nor a quorum.
 
-import { objectKey } from '../../../cluster/ids.ts';
-import type { PeerId } from '../../../cluster/ids.ts';
+import { objectKey, peerId } from '../../../cluster/ids.ts';
+import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -15,8 +15,8 @@ export function createDnsAgent(services: PeerServices): Agent | null {
 
   function isNodeDead(name: string): boolean {
     const node = get(services.state(), objectKey(resources.nodes, '', name));
-    const peer = node?.metadata.annotations?.['shoal.dev/peer-id'];
-    return peer !== undefined && services.liveness(peer as PeerId).status === 'dead';
+    const peer = node === null ? null : owningPeer(node);
+    return peer !== null && services.liveness(peerId(peer)).status === 'dead';
   }
 
   /** Most clients use the first address, so start the list at a random one. Aliases must stay in front. */

@@ -1,7 +1,8 @@
 // Chooses the nameservers for this node's pods: their own peer, and a standby for the time when that restarts.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { gatewayOf } from './addresses.ts';
+import { gatewayOf } from '../../../cluster/objects/ipv4.ts';
+import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
@@ -31,7 +32,8 @@ export function withStandby(own: string, nodes: readonly Node[]): readonly strin
 
 const isReady = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
 
-function serverOf({ spec, status }: Node): string | null {
-  const runsProcesses = status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
-  return !spec?.podCIDR || runsProcesses ? null : gatewayOf(spec.podCIDR);
+function serverOf(node: Node): string | null {
+  const subnet = podSubnet(node);
+  const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
+  return subnet === null || runsProcesses ? null : gatewayOf(subnet);
 }

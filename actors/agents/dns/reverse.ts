@@ -1,6 +1,7 @@
 // Maps addresses back to names, for PTR records.
 
-import { contains } from './addresses.ts';
+import { contains, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Node, Service } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
@@ -33,8 +34,8 @@ export function namesOf(state: State, address: string): readonly string[] {
 
 /** Whether the address is in the Service range or a pod subnet, which upstream servers know nothing about. */
 export function isClusterAddress(state: State, address: string): boolean {
-  return contains(contentsOf(state).serviceCidr, address)
-    || list<Node>(state, resources.nodes).some(({ spec }) => contains(spec?.podCIDR ?? '', address));
+  const ranges = [parseSubnet(contentsOf(state).serviceCidr), ...list<Node>(state, resources.nodes).map(podSubnet)];
+  return ranges.some((range) => range !== null && contains(range, address));
 }
 
 function namedAddresses(state: State, service: Service): readonly Named[] {

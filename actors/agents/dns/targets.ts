@@ -1,9 +1,8 @@
 // The DNS names of a Service and of its ready endpoints.
 
-import { resources, serviceNameLabel } from '../../../cluster/objects/objects.ts';
 import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
 import type { EndpointSlice, Service } from '../../../cluster/objects/types.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { slicesOfService } from '../../../cluster/state/service-slices.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 export interface Target {
@@ -19,7 +18,8 @@ export function serviceDomain({ metadata }: Service): string {
 
 export function targetsOf(state: State, service: Service): readonly Target[] {
   const domain = serviceDomain(service);
-  return slicesOf(state, service).flatMap(({ endpoints, ports = [] }) => (endpoints ?? [])
+  const slices = [...slicesOfService(state, service), ...slicesOfService(state, service, 'IPv6')];
+  return slices.flatMap(({ endpoints, ports = [] }) => (endpoints ?? [])
     .filter(({ conditions }) => conditions?.ready !== false)
     .flatMap(({ addresses, hostname, nodeName }) => addresses.map((address) => ({
       name: `${hostname || address.replace(/[.:]/g, '-')}.${domain}`,
@@ -28,14 +28,4 @@ export function targetsOf(state: State, service: Service): readonly Target[] {
       ports: ports.length > 0 ? ports : [{}],
       node: nodeName,
     }))));
-}
-
-/** `list` returns the same array until a slice changes, so the array can key the index. */
-const indexes = new WeakMap<readonly EndpointSlice[], ReadonlyMap<string | undefined, readonly EndpointSlice[]>>();
-
-function slicesOf(state: State, { metadata }: Service): readonly EndpointSlice[] {
-  const slices = list<EndpointSlice>(state, resources.endpointSlices, metadata.namespace);
-  const index = indexes.get(slices) ?? Map.groupBy(slices, (slice) => slice.metadata.labels?.[serviceNameLabel]);
-  indexes.set(slices, index);
-  return (index.get(metadata.name) ?? []).filter(({ addressType }) => addressType !== 'FQDN');
 }

@@ -3,6 +3,7 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
+import { isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import { nameError } from '../../../cluster/objects/names.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { clusterDomain } from '../../../cluster/objects/pod-dns.ts';
@@ -10,7 +11,6 @@ import type { Service } from '../../../cluster/objects/types.ts';
 import type { DnsAnswer, DnsQuestion, DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { parseAddress } from './addresses.ts';
 import { isClusterAddress, namesOf } from './reverse.ts';
 import { serviceDomain, targetsOf } from './targets.ts';
 import type { Target } from './targets.ts';
@@ -71,7 +71,7 @@ function clusterRecords(zone: Zone, name: string, [kind, namespace, label, ...re
   if (label === undefined) return exists();
   if (kind === 'pod') {
     const data = label.replaceAll('-', '.');
-    return rest.length === 0 && parseAddress(data) !== null ? exists([{ name, type: 'A', data }]) : noSuchName;
+    return rest.length === 0 && isIpv4(data) ? exists([{ name, type: 'A', data }]) : noSuchName;
   }
   const service = isLabel(label) ? get<Service>(zone.state, objectKey(resources.services, namespace, label)) : null;
   return service === null ? noSuchName : serviceRecords(zone, name, service, rest);
