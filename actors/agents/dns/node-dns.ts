@@ -1,7 +1,7 @@
 // Chooses the nameservers for this node's pods: their own peer, and a standby for the time when that restarts.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { gatewayOf } from '../../../cluster/objects/ipv4.ts';
+import { formatSubnet, gatewayOf } from '../../../cluster/objects/ipv4.ts';
 import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -35,5 +35,5 @@ const isReady = ({ status }: Node): boolean => conditionOf(status?.conditions, '
 function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);
   const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
-  return subnet === null || runsProcesses ? null : gatewayOf(subnet);
+  return subnet === null || runsProcesses ? null : gatewayOf(formatSubnet(subnet));
 }
