@@ -13,6 +13,8 @@ import { benchPeers } from './peers.ts';
 import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
+import { benchTraffic, benchUpgrade } from './traffic.ts';
+import { trafficClient } from './traffic-load.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   disk: benchDisk,
@@ -24,9 +26,11 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   sim: benchSim,
 };
 /** Only where they are named: they take long. */
-const long: typeof benchmarks = { scale: benchScale, peers: benchPeers, senders: benchSenders };
+const long: typeof benchmarks = {
+  scale: benchScale, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
+};
 
-const roles: Readonly<Record<string, () => void>> = { load, member };
+const roles: Readonly<Record<string, () => void>> = { load, member, traffic: trafficClient };
 
 async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long };

@@ -105,7 +105,7 @@ function peerOn(host: Host): HostPeer {
   };
 }
 
-function readyPods(peer: HostPeer, selector: string, count: number): Promise<readonly Pod[]> {
+export function readyPods(peer: Pick<HostPeer, 'kubectl'>, selector: string, count: number): Promise<readonly Pod[]> {
   const isReady = ({ metadata, status }: Pod): boolean => metadata.deletionTimestamp === undefined
     && status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
   return until(`${count} ready pods of ${selector}`, async () => {
