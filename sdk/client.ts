@@ -19,7 +19,7 @@ export interface ListOptions {
 
 export interface ObjectList<T> { readonly items: T[]; readonly resourceVersion: string }
 
-/** Calls reject with an `ApiError` if the server refuses them, and never retry. */
+/** Calls reject with an `ApiError` if the server refuses them. Writes are never repeated. */
 export interface Client {
   /** Null if the object doesn't exist. */
   get<T extends KubeObject>(object: ObjectInput): Promise<T | null>;

@@ -10,3 +10,7 @@ export { runScenario } from './runner/run.ts';
 export type { RunOptions } from './runner/run.ts';
 export type { ScenarioSource } from './scenario/load.ts';
 export { scenarioJsonSchema } from './scenario/schema.ts';
+export { rehearsalCsv, rehearsalPage, rehearsalText } from './rehearse/output.ts';
+export { rehearse } from './rehearse/rehearse.ts';
+export type { RehearseOptions } from './rehearse/rehearse.ts';
+export type { Failure, Findings, Outcome, Rehearsal, RehearsedApplication, Trial } from './rehearse/report.ts';

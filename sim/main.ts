@@ -48,6 +48,8 @@ const commands = [
 add(runCommand(), { isDefault: true });
 for (const make of commands) add(make());
 add(new Command('worker').description('run jobs for a parent process').action(serve), { hidden: true });
+add(new Command('rehearse-request').action(async () => (await import('./cli/rehearse.ts')).rehearseFromStdin()),
+  { hidden: true });
 
 try {
   const [word] = process.argv.slice(2);

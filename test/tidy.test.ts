@@ -40,7 +40,7 @@ const entries = [/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|differential)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/,
-  /^(runtime|sim)\/index\.ts$/,
+  /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */

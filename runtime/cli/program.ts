@@ -14,6 +14,7 @@ import { addCompletion } from './completion.ts';
 import type { DevFlags } from './dev.ts';
 import { leave } from './leave.ts';
 import { recover } from './recover.ts';
+import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './network-flags.ts';
 import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
@@ -132,7 +133,9 @@ program.command('dev').description('a cluster of several peers on this machine')
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 
-program.command('sim').description('the simulator: whole clusters with faults, judged by oracles')
+clientFlags(addRehearse(program));
+
+program.command('sim').description('simulate a cluster under injected faults')
   .usage('[command] [options]').argument('[args...]')
   .helpOption(false).allowUnknownOption().passThroughOptions()
   .action(async (args: string[]) => {

@@ -12,10 +12,15 @@ const signalBase = 128;
 const passedOn = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The exit code. As shells have it, 128 and the signal's number where one ended it. */
-export async function sim(args: readonly string[]): Promise<number> {
+export async function sim(args: readonly string[], input?: string): Promise<number> {
   const file = fileURLToPath(new URL(`../../sim/main${extname(import.meta.url)}`, import.meta.url));
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', file, ...args],
-    { stdio: 'inherit', env: { ...process.env, NODE_COMPILE_CACHE: compileCacheDir() } });
+    {
+      stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
+      env: { ...process.env, NODE_COMPILE_CACHE: compileCacheDir() },
+    });
+  // If the child dies before it has read its input, its exit code says so.
+  child.stdin?.on('error', () => undefined).end(input);
   for (const signal of passedOn) {
     process.on(signal, () => {
       // A terminal tells both of Ctrl-C: once is enough, but somebody must wait for the end.

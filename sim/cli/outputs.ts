@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { InvalidArgumentError, Option } from 'commander';
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import { BadInput } from '../artefact.ts';
@@ -13,12 +13,12 @@ export function outputFlags(command: Command): Command {
   return command
     .addOption(new Option('-o, --output <format>', 'how to print the results')
       .choices(['table', 'json', 'csv']).default('table'))
-    .option('--page <file.html>', 'also write a page with charts', pageName);
+    .option('--page <file.html>', 'also write a page with charts', checkPageName);
 }
 
 /** Keeps `--page cluster.yaml` from overwriting the input. */
-function pageName(file: string): string {
-  if (!/\.html?$/i.test(file)) throw new InvalidArgumentError('The name must end in .html.');
+export function checkPageName(file: string): string {
+  if (!/\.html?$/i.test(file)) throw new BadInput(`--page needs a name that ends in .html, not ${file}`);
   return file;
 }
 

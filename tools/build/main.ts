@@ -16,5 +16,6 @@ for (const project of ['tsconfig.build.json', ...globSync('sim/**/tsconfig.build
 }
 for (const asset of globSync('{runtime,sim}/**/*.css')) cpSync(asset, join('dist', asset));
 writeFileSync(join('dist', 'runtime', 'descriptions.json'), JSON.stringify(extractDescriptions()));
+writeFileSync(join('dist', 'scenario.schema.json'), execFileSync(process.execPath, ['sim/main.ts', 'schema']));
 bundleLibp2p('dist');
 writeMovedModules('dist');

@@ -1,0 +1,52 @@
+// `shoal rehearse`: reads the live cluster, if that is the subject, and hands over to the simulator's process.
+
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { messageOf } from '../../sdk/environment.ts';
+import type { Inventory } from '../../sdk/inventory.ts';
+import { number, WrongCall } from './arguments.ts';
+import { findKubeconfig } from './client.ts';
+import type { ClientFlags } from './client.ts';
+import { sim } from './sim.ts';
+
+interface RehearseFlags extends ClientFlags { readonly filename?: readonly string[]; readonly nodes?: string }
+
+export function addRehearse(program: Command): Command {
+  return program.command('rehearse')
+    .description('simulate the failure of each node and zone, and report which applications go down and why')
+    .argument('[scenario]', 'a scenario file with nodes and manifests (default: the live cluster, which is only read)')
+    .option('-f, --filename <path...>', 'rehearse these manifest files or folders; needs --nodes')
+    .option('--nodes <n|file>', 'a number of nodes, or the output of `kubectl get nodes -o yaml`')
+    .option('--pairs', 'also fail every pair of nodes')
+    .option('--no-fixes', 'don\'t look for fixes')
+    .option('--scheduler-policy <name|file>', 'the policy that the peers were started with')
+    .option('--workers <n>', 'number of threads (default: one for each core)', number)
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json', 'csv']).default('table'))
+    .option('--page <file.html>', 'also write a page with charts')
+    .addHelpText('after', '\nExit codes: 0 the cluster survives, 1 a weakness was found, 2 it could not be rehearsed.')
+    .action(rehearse);
+}
+
+async function rehearse(file: string | undefined, flags: RehearseFlags): Promise<void> {
+  const { filename, nodes, kubeconfig, dir, context } = flags;
+  if ((filename === undefined) !== (nodes === undefined)) throw new WrongCall('give -f and --nodes together');
+  if ([file, filename, kubeconfig ?? dir ?? context].filter((given) => given !== undefined).length > 1) {
+    throw new WrongCall('give only one of a scenario file, -f, or a live cluster');
+  }
+  const source = file ?? (filename === undefined ? await readLiveCluster(flags) : undefined);
+  process.exitCode = await sim(['rehearse-request'], JSON.stringify({ ...flags, source }));
+}
+
+async function readLiveCluster(flags: ClientFlags): Promise<Inventory> {
+  const { createClient } = await import('../../sdk/client.ts');
+  const { readInventory } = await import('../../sdk/inventory.ts');
+  const { kubeconfigEndpoint } = await import('../client/kubeconfig.ts');
+  const { createHttpTransport } = await import('../client/transport.ts');
+  try {
+    const transport = createHttpTransport(kubeconfigEndpoint(findKubeconfig(flags), flags.context));
+    return await readInventory(createClient(transport, 'shoal-rehearse'));
+  } catch (error) {
+    // Exit code 1 would say that a weakness was found.
+    throw new WrongCall(`cannot read the cluster: ${messageOf(error)}`);
+  }
+}

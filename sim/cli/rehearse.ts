@@ -1,0 +1,48 @@
+// The simulator's half of `shoal rehearse`. The command line sends its flags, and the inventory of a live cluster,
+// as JSON on standard input.
+
+import { json } from 'node:stream/consumers';
+import type { Inventory } from '../../sdk/inventory.ts';
+import { schedulerSchema } from '../policy/load.ts';
+import type { SchedulerSpec } from '../policy/load.ts';
+import { readNodeList } from '../rehearse/node-list.ts';
+import { rehearsalCsv, rehearsalPage, rehearsalText } from '../rehearse/output.ts';
+import { rehearse } from '../rehearse/rehearse.ts';
+import type { RehearseOptions } from '../rehearse/rehearse.ts';
+import { check, readChecked } from '../scenario/file.ts';
+import { checkPageName, writePage } from './outputs.ts';
+import type { OutputFlags } from './outputs.ts';
+import { bar, createProgressLine } from './progress.ts';
+
+interface Request extends OutputFlags, RehearseOptions {
+  readonly source?: string | Inventory;
+  readonly filename?: string[];
+  readonly nodes?: string;
+  readonly schedulerPolicy?: string;
+}
+
+export async function rehearseFromStdin(): Promise<void> {
+  const request = await json(process.stdin) as Request;
+  if (request.page !== undefined) checkPageName(request.page);
+  const source = request.source ?? { nodes: readNodeList(request.nodes ?? ''), manifests: request.filename };
+  const progress = createProgressLine(process.stderr);
+  const rehearsal = await rehearse(source, {
+    ...request,
+    scheduler: schedulerOf(request.schedulerPolicy),
+    onProgress({ round, done, total }) {
+      progress.show(`${bar(done, total)} ${done} of ${total} failures${round > 0 ? `, trying fixes (${round})` : ''}`, null);
+    },
+  }).finally(progress.end);
+  if (request.output === 'csv') process.stdout.write(rehearsalCsv(rehearsal));
+  else console.log(request.output === 'json' ? JSON.stringify(rehearsal, null, 2) : rehearsalText(rehearsal));
+  if (request.page !== undefined) writePage(request.page, rehearsalPage(rehearsal));
+  process.exitCode = rehearsal.survives ? 0 : 1;
+}
+
+/** Takes the same values as a peer's --scheduler-policy. */
+function schedulerOf(flag: string | undefined): SchedulerSpec | undefined {
+  if (flag === undefined) return undefined;
+  if (/\.[cm]?[jt]s$/.test(flag)) return { module: flag };
+  if (/[./]/.test(flag)) return readChecked(flag, schedulerSchema).value;
+  return check(flag, schedulerSchema, () => '--scheduler-policy');
+}

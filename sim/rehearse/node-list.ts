@@ -1,0 +1,30 @@
+// The value of `shoal rehearse --nodes`: a number, or a file of Node objects as `kubectl get nodes -o yaml` prints it.
+
+import { z } from 'zod';
+import { taintNotReady, taintUnreachable } from '../../actors/leader/node/lifecycle.ts';
+import { check } from '../scenario/file.ts';
+import { collectManifests } from '../scenario/manifests.ts';
+import { nodeGroup } from '../scenario/nodes.ts';
+import type { ScenarioInput } from '../scenario/schema.ts';
+import { objectName, quantity } from '../scenario/values.ts';
+
+const { labels, taints } = nodeGroup.shape;
+
+const nodeObject = z.object({
+  kind: z.literal('Node'),
+  metadata: z.object({ name: objectName, labels }),
+  spec: z.object({ taints: z.array(z.object(taints.unwrap().element.shape)).default([]) }).prefault({}),
+  status: z.object({ allocatable: z.object({ cpu: quantity, memory: quantity }).catchall(quantity) }),
+});
+
+export function readNodeList(given: string): ScenarioInput['nodes'] {
+  if (/^\d+$/.test(given)) return [{ count: Number(given) }];
+  return collectManifests([given], '.', () => '--nodes').map(({ object, locate }) => {
+    const { metadata, spec, status } = check(object, nodeObject, locate);
+    const { cpu, memory, pods = '110', ...resources } = status.allocatable;
+    return {
+      ...metadata, cpu, memory, resources, pods: Number(pods),
+      taints: spec.taints.filter(({ key }) => key !== taintNotReady && key !== taintUnreachable),
+    };
+  });
+}

@@ -1,0 +1,74 @@
+// Rebuilds a snapshot in a new simulated cluster.
+
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node } from '../../cluster/objects/types.ts';
+import { list } from '../../cluster/state/query.ts';
+import { readyStatus } from '../../actors/leader/node/lifecycle.ts';
+import { BadInput } from '../artefact.ts';
+import { applicationId, countReplicas, listApplications, missingReason } from '../runner/applications.ts';
+import type { Workload } from '../runner/applications.ts';
+import { applyManifests } from '../runner/apply.ts';
+import { withCluster } from '../runner/cluster.ts';
+import type { Cluster } from '../runner/cluster.ts';
+import { createInjector } from '../runner/inject.ts';
+import { prepareNodes, settle, waitUntil } from '../runner/setup.ts';
+import type { Snapshot } from './snapshot.ts';
+import type { StandIn } from './stand-ins.ts';
+
+/** Time for ReplicaSets to adopt their pods before Deployments look at them. */
+const adoptionMs = 200;
+/** With five voters, the chance that none of these seeds elects a given one is about 0.1 %. */
+const seedsTriedMax = 30;
+
+export function withRestored<T>(snapshot: Snapshot, script: (cluster: Cluster) => Promise<T>): Promise<T> {
+  return withCluster(snapshot, async (cluster) => {
+    await restoreNodes(cluster, snapshot);
+    await restoreObjects(cluster, snapshot);
+    const [short] = await settleAsBefore(cluster, snapshot);
+    if (short === undefined) return script(cluster);
+    throw new BadInput(`cannot reproduce ${applicationId(short)} in the simulator: ${missingReason(cluster, short)}`);
+  });
+}
+
+/** Losing the leader costs more than losing another node, so the simulated cluster should elect the same one. */
+export async function seedElecting(leader: string | undefined, snapshot: Snapshot): Promise<number> {
+  for (let seed = 1; leader !== undefined && seed <= seedsTriedMax; seed += 1) {
+    const elected = await withCluster({ ...snapshot, seed }, async (cluster) => {
+      await waitUntil(cluster, () => cluster.leader() !== undefined);
+      return cluster.leader()?.name;
+    });
+    if (elected === leader) return seed;
+  }
+  return snapshot.seed;
+}
+
+async function restoreNodes(cluster: Cluster, { down }: Snapshot): Promise<void> {
+  await prepareNodes(cluster);
+  createInjector(cluster)('kill', down);
+  await waitUntil(cluster, () => list<Node>(cluster.state(), resources.nodes)
+    .every((node) => (readyStatus(node) === 'True') !== down.includes(node.metadata.name)));
+}
+
+async function restoreObjects(cluster: Cluster, { objects }: Snapshot): Promise<void> {
+  const create = (standIns: readonly StandIn[]): Promise<void> => applyManifests(cluster, standIns.map((object) =>
+    ({ object, locate: () => `cannot reproduce ${object.kind} ${object.metadata.name} in the simulator` })), 'create');
+  await create(objects.foundation);
+  await create(objects.pods);
+  // Tolerations that a client wrote count as explicit, which would exempt the pods from eviction rate limits.
+  for (const pod of objects.pods) await cluster.client.patch(pod, { metadata: { managedFields: [{}] } });
+  await create(objects.workloads.filter(({ kind }) => kind === 'ReplicaSet'));
+  await cluster.sleep(adoptionMs);
+  await create(objects.workloads.filter(({ kind }) => kind !== 'ReplicaSet'));
+  await create(objects.limits);
+}
+
+/** Resolves to the applications that don't become as ready as they were. */
+async function settleAsBefore(cluster: Cluster, { applications }: Snapshot): Promise<Workload[]> {
+  const wanted = new Map(applications.map(({ id, ready }) => [id, ready]));
+  const lagging = (): Workload[] => listApplications(cluster.state()).filter((workload) => {
+    const { ready, desired } = countReplicas(cluster, workload);
+    return ready < Math.min(desired, wanted.get(applicationId(workload)) ?? 0);
+  });
+  await settle(cluster, { isDone: () => lagging().length === 0 });
+  return lagging();
+}

@@ -1,0 +1,81 @@
+// One trial: restores the snapshot, injects one permanent failure, and watches until nothing more happens.
+
+import { isActive } from '../../cluster/objects/pod-state.ts';
+import { podsOnNode } from '../../cluster/state/query.ts';
+import { timingsOf } from '../../cluster/state/timings.ts';
+import { applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf } from '../runner/applications.ts';
+import type { Cluster } from '../runner/cluster.ts';
+import { podsToDrain } from '../runner/drain.ts';
+import { createInjector } from '../runner/inject.ts';
+import { startMeasuring } from '../runner/measure.ts';
+import { toSeconds } from '../runner/result.ts';
+import { settle } from '../runner/setup.ts';
+import { zoneOf, zonesOf } from '../scenario/nodes.ts';
+import { diagnose } from './diagnosis.ts';
+import type { Failure, Trial } from './report.ts';
+import { withRestored } from './restore.ts';
+import type { Snapshot } from './snapshot.ts';
+
+export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
+  const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
+  const names = nodes.map(({ name }) => name);
+  const zones = zonesOf(nodes).map((zone): Failure => ({
+    kind: 'zone', title: `zone ${zone} fails`, nodes: nodes.filter((node) => zoneOf(node) === zone).map(({ name }) => name),
+  }));
+  return [
+    ...names.map((name): Failure => ({ kind: 'node', title: `${name} fails`, nodes: [name] })),
+    // Nothing survives the loss of the only zone.
+    ...zones.filter((zone) => zone.nodes.length < nodes.length),
+    ...names.map((name): Failure => ({ kind: 'drain', title: `${name} is drained`, nodes: [name] })),
+    ...(pairs ? names : []).flatMap((a, i) =>
+      names.slice(i + 1).map((b): Failure => ({ kind: 'pair', title: `${a} and ${b} fail`, nodes: [a, b] }))),
+  ];
+}
+
+export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
+  return withRestored(snapshot, async (cluster) => {
+    const before = listApplications(cluster.state())
+      .map((workload) => ({ workload, pods: podsOf(cluster.state(), workload).filter((pod) => isAvailable(cluster, pod)) }))
+      .filter(({ pods }) => pods.length > 0);
+    const isRecovered = (): boolean => before.every(({ workload, pods }) => {
+      const { ready, desired } = countReplicas(cluster, workload);
+      return ready >= Math.min(pods.length, desired);
+    });
+    const isDraining = (): boolean =>
+      failure.kind === 'drain' && failure.nodes.some((node) => podsToDrain(cluster, node).length > 0);
+
+    const startMs = cluster.nowMs();
+    const measured = startMeasuring(cluster);
+    createInjector(cluster)(failure.kind === 'drain' ? 'drain' : 'kill', failure.nodes);
+    await settle(cluster, {
+      isDone: () => cluster.leader() !== undefined && !isDraining() && isRecovered(),
+      pendingUntilMs: () => startMs + evictionDelayMs(cluster, failure),
+    });
+
+    const { applications, quorumOutages } = measured();
+    const results = new Map(applications.map((each) => [`${each.namespace}/${each.kind}/${each.name}`, each]));
+    const outcomes = before.flatMap(({ workload, pods }) => {
+      const id = applicationId(workload), result = results.get(id);
+      const outcome = result && diagnose({ cluster, failure, workload, pods }, result);
+      return outcome ? [[id, outcome] as const] : [];
+    });
+    return {
+      failure, quorumOutages,
+      durationSeconds: toSeconds(cluster.nowMs() - startMs),
+      quorumLost: cluster.leader() === undefined,
+      outcomes: Object.fromEntries(outcomes),
+    };
+  });
+}
+
+/** An upper bound on the time from the failure until the pods still on the dead nodes are evicted. */
+function evictionDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
+  if (kind === 'drain' || cluster.leader() === undefined) return 0;
+  const state = cluster.state();
+  const { nodeGraceSeconds, tolerationSeconds } = timingsOf(state);
+  const longest = nodes.flatMap((node) => podsOnNode(state, node))
+    .filter((pod) => isActive(pod) && applicationOf(state, pod) !== null)
+    .flatMap(({ spec }) => spec.tolerations ?? [])
+    .reduce((most, toleration) => Math.max(most, toleration.tolerationSeconds ?? 0), tolerationSeconds);
+  return (nodeGraceSeconds + longest) * 1000;
+}
