@@ -171,7 +171,7 @@ export function createPeer(
     phase: phaseNow,
     retire() {
       if (stopped) return;
-      replication.retire(() => stop(toldReason));
+      agents.announceStop(() => replication.retire(() => stop(toldReason)));
       deferrals.drain();
     },
     stop: (reason = toldReason) => stop(reason),

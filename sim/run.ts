@@ -1,6 +1,7 @@
 // One run: a world under its plan, with users, through chaos, healing and silence, to a verdict.
 
 import { splitKey } from '../cluster/ids.ts';
+import { limits } from '../cluster/limits.ts';
 import { resources } from '../cluster/objects/objects.ts';
 import { digestOf } from '../cluster/state/digest.ts';
 import type { Canary } from './world/canary.ts';
@@ -87,7 +88,9 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
 /** From the last fault to the end. `settledMs`: when all was as desired, null if it never was. */
 function heal(world: World): { readonly settledMs: number | null; readonly undecided: number } {
   const { heap, checker, plan } = world;
-  const settledMs = awaitDesired(world, plan.healMs + plan.boundMs);
+  // Pods that can't be replaced wait out their toleration on a node that is lost for good.
+  const toleratedMs = plan.core === undefined ? 0 : limits.defaultTolerationSeconds * 1000;
+  const settledMs = awaitDesired(world, plan.healMs + plan.boundMs + toleratedMs);
   if (settledMs !== null) awaitSilence(world, heap.nowMs() + windDownMs);
   world.run(plan.minutes * 60_000);
   checkAnswered(world);

@@ -10,6 +10,7 @@ import type { Agent } from './agent.ts';
 import { createKubelet } from './kubelet/kubelet.ts';
 import type { Kubelet } from './kubelet/kubelet.ts';
 import { agentFactories } from './list.ts';
+import { createRestartNotice } from './restart-notice.ts';
 
 export interface Agents {
   /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
@@ -24,13 +25,16 @@ export interface Agents {
   event(event: HostEvent): void;
   /** Call after anything that may have changed whether this node can run pods. */
   reviewReadiness(): void;
+  /** Tells the cluster that this node is about to stop and will be back. */
+  announceStop(done: () => void): void;
   stop(): void;
 }
 
 /** `readinessChanged` lets the peer tell the leader without waiting for the next heartbeat. */
 export function createAgents(services: PeerServices, readinessChanged: () => void): Agents {
   const kubelet = createKubelet(services, createRecorder(services, 'kubelet', services.self.name));
-  const agents: readonly Agent[] = [kubelet, ...agentFactories.flatMap((create) => create(services) ?? [])];
+  const notice = createRestartNotice(services);
+  const agents: readonly Agent[] = [kubelet, notice, ...agentFactories.flatMap((create) => create(services) ?? [])];
   let started = false;
   let wasReady: boolean | null = null;
 
@@ -38,6 +42,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     const { ready } = kubelet.ready();
     if (!started || ready === wasReady) return;
     wasReady = ready;
+    if (ready) notice.ready();
     readinessChanged();
   }
 
@@ -52,6 +57,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     kubelet,
     reviewReadiness,
     start,
+    announceStop: notice.announce,
     caughtUp() {
       if (!started) return start();
       for (const agent of agents) agent.caughtUp?.();

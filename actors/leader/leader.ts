@@ -46,9 +46,10 @@ import { defaultClassController } from './controllers/volume/default-class.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
-import { evictionController } from './node/eviction.ts';
+import { createEvictionController } from './node/eviction.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
+import { createRebalancer } from './node/rebalance.ts';
 import { createRecorder } from '../recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
 import type { SchedulerFigures } from './scheduler/machine.ts';
@@ -107,7 +108,6 @@ const definitions: readonly ControllerDefinition[] = [
   loadBalancerController,
   healthCheckPortsController,
   disruptionController,
-  evictionController,
   podCollectionController,
   garbageController,
   eventController,
@@ -116,7 +116,8 @@ const definitions: readonly ControllerDefinition[] = [
 export function createLeaderActors(services: PeerServices, term: Term): LeaderActors {
   const nodes = createNodeActors(services, term);
   const scheduler = createScheduler(services, term);
-  const running = definitions.map((definition) => {
+  const stateful = [createEvictionController(services), createRebalancer(services, scheduler.predict)];
+  const running = [...definitions, ...stateful].map((definition) => {
     const recorder = createRecorder(services, definition.component);
     return { recorder, controller: createController(services, term, recorder, definition) };
   });

@@ -16,8 +16,8 @@ export const leaderLimits = {
   disruptionTimeoutMs: 120_000,
   /** Evictions of one budget that its controller has not seen yet, as in Kubernetes. */
   disruptedPodsMax: 2_000,
-  /** Default toleration of not-ready and unreachable. Kubernetes: 300; Shoal replaces lost pods quickly. */
-  defaultTolerationSeconds: 5,
+  /** Default toleration of not-ready and unreachable, as in Kubernetes. Replaceable replicas get less. */
+  defaultTolerationSeconds: 300,
   podsPerNodeMax: 110,
   schedulerBackoffMsMin: 1_000, schedulerBackoffMsMax: 10_000,
   bindingsInFlightMax: 256,

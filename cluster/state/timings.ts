@@ -1,7 +1,7 @@
 // How long the cluster waits before it gives up on a node. The settings live in a ConfigMap rather than in flags,
 // so that every leader uses the same values.
 
-import { limits } from '../limits.ts';
+import { failoverLimits } from '../limits/failover.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { ConfigMap } from '../objects/types.ts';
 import { get } from './query.ts';
@@ -12,31 +12,49 @@ export interface Timings {
   readonly nodeGraceSeconds: number;
   /** How long new replicas without a toleration of their own stay on a NotReady node. */
   readonly tolerationSeconds: number;
+  /** How long they stay instead after a clean stop of their node, or a cold start of the cluster. */
+  readonly restartGraceSeconds: number;
+  /** Time between batches of failed nodes whose pods are evicted. 0: no limit. */
+  readonly evictionIntervalSeconds: number;
+  /** Time between rounds of moving replicas to nodes that returned. 0: off. */
+  readonly rebalanceIntervalSeconds: number;
 }
 
 export const timingsConfigMap = { namespace: 'kube-system', name: 'shoal-timings' } as const;
-export const defaultTimings: Timings = { nodeGraceSeconds: 0, tolerationSeconds: limits.defaultTolerationSeconds };
+export const defaultTimings: Timings = {
+  nodeGraceSeconds: 0,
+  tolerationSeconds: failoverLimits.replicaTolerationSeconds,
+  restartGraceSeconds: failoverLimits.restartGraceSeconds,
+  evictionIntervalSeconds: failoverLimits.evictionIntervalSeconds,
+  rebalanceIntervalSeconds: 0,
+};
 /** A day. A longer wait is more likely a mistaken unit. */
 export const timingSecondsMax = 86_400;
 
-const configMapKey = keyOf(resources.configMaps, { metadata: timingsConfigMap });
+export const timingsKey = keyOf(resources.configMaps, { metadata: timingsConfigMap });
 
 export function timingsOf(state: State): Timings {
-  const data = get<ConfigMap>(state, configMapKey)?.data;
+  const data = get<ConfigMap>(state, timingsKey)?.data;
   return data === undefined ? defaultTimings : parseTimings(data);
 }
 
 export function parseTimings(data: Readonly<Record<string, string>>): Timings {
   const read = (key: keyof Timings): number =>
     timingError(key, data[key] ?? '') === null ? Number(data[key]) : defaultTimings[key];
-  return { nodeGraceSeconds: read('nodeGraceSeconds'), tolerationSeconds: read('tolerationSeconds') };
+  return {
+    nodeGraceSeconds: read('nodeGraceSeconds'),
+    tolerationSeconds: read('tolerationSeconds'),
+    restartGraceSeconds: read('restartGraceSeconds'),
+    evictionIntervalSeconds: read('evictionIntervalSeconds'),
+    rebalanceIntervalSeconds: read('rebalanceIntervalSeconds'),
+  };
 }
 
-export const isTimingsConfigMap = (object: ConfigMap): boolean => keyOf(resources.configMaps, object) === configMapKey;
+export const isTimingsConfigMap = (object: ConfigMap): boolean => keyOf(resources.configMaps, object) === timingsKey;
 
 /** Why the API rejects this entry of the ConfigMap, or null if it is valid. */
 export function timingError(key: string, value: string): string | null {
-  if (!Object.hasOwn(defaultTimings, key)) return `unknown timing; use ${Object.keys(defaultTimings).join(' or ')}`;
+  if (!Object.hasOwn(defaultTimings, key)) return `unknown timing; use one of ${Object.keys(defaultTimings).join(', ')}`;
   if (/^\d+$/.test(value) && Number(value) <= timingSecondsMax) return null;
   return `must be a whole number of seconds from 0 to ${timingSecondsMax}`;
 }

@@ -42,18 +42,24 @@ const wholeSeconds = duration
   .transform((ms) => ms / 1000);
 
 /** The defaults of --node-monitor-grace-period and --default-unreachable-toleration-seconds. */
-export const kubernetesTimings: Timings = { nodeGraceSeconds: 50, tolerationSeconds: 300 };
+export const kubernetesTimings: Timings = { ...defaultTimings, nodeGraceSeconds: 50, tolerationSeconds: 300 };
 
 export const timings = z.union([
   z.enum(['shoal', 'kubernetes']),
   z.strictObject({
     nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
     toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
+    restartGrace: wholeSeconds.optional().describe('How long they stay after a clean stop or a cold start.'),
+    evictionInterval: wholeSeconds.optional().describe('Time between batches of evicted nodes; 0s for no limit.'),
+    rebalanceInterval: wholeSeconds.optional().describe('Time between rounds of rebalancing; 0s turns it off.'),
   }),
 ], 'expected shoal, kubernetes, or a mapping with nodeGrace and toleration').transform((given): Timings => {
   if (typeof given === 'string') return given === 'shoal' ? defaultTimings : kubernetesTimings;
   return {
     nodeGraceSeconds: given.nodeGrace ?? defaultTimings.nodeGraceSeconds,
     tolerationSeconds: given.toleration ?? defaultTimings.tolerationSeconds,
+    restartGraceSeconds: given.restartGrace ?? defaultTimings.restartGraceSeconds,
+    evictionIntervalSeconds: given.evictionInterval ?? defaultTimings.evictionIntervalSeconds,
+    rebalanceIntervalSeconds: given.rebalanceInterval ?? defaultTimings.rebalanceIntervalSeconds,
   };
 });

@@ -21,8 +21,9 @@ test('a duration is the sum of its parts, and needs a unit', () => {
 });
 
 test('timings are a preset or single values', () => {
-  assert.equal(parse(timings, 'kubernetes'), { nodeGraceSeconds: 50, tolerationSeconds: 300 });
-  assert.equal(parse(timings, { toleration: '1m' }), { nodeGraceSeconds: 0, tolerationSeconds: 60 });
+  const rest = { restartGraceSeconds: 120, evictionIntervalSeconds: 10, rebalanceIntervalSeconds: 0 };
+  assert.equal(parse(timings, 'kubernetes'), { nodeGraceSeconds: 50, tolerationSeconds: 300, ...rest });
+  assert.equal(parse(timings, { toleration: '1m' }), { nodeGraceSeconds: 0, tolerationSeconds: 60, ...rest });
   assert.throws(() => parse(timings, { grace: '1s' }), /grace: unknown field; expected one of nodeGrace, toleration/);
 });
 

@@ -22,7 +22,7 @@ export function createCluster(nodes = 3) {
     terminating: () => all('pods').filter((pod) => pod.metadata.deletionTimestamp).map((pod) => pod.metadata.name),
     events: (reason) => all('events').filter((event) => event.reason === reason).map(({ message }) => message),
     create: (...objects) => succeed(objects.map((object) => create(world, JSON.stringify(object))).join('')),
-    patch: (plural, name, change) => succeed(patch(world, plural, name, JSON.stringify(change))),
+    patch: (plural, name, change, namespace) => succeed(patch(world, plural, name, JSON.stringify(change), namespace)),
     remove: (plural, name, how) => succeed(remove(world, plural, name, how)),
     /** In each round, terminating pods stop and scheduled pods become ready. */
     kubelet(rounds = 1) {

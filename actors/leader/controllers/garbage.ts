@@ -87,11 +87,26 @@ function orphan(state: State, resource: ResourceName, object: KubeObject): Recon
 
 /** Goes after the dependents that block it; each of them was told, and decides for itself. */
 function serveForeground(state: State, resource: ResourceName, object: KubeObject): Reconciliation {
+  // A dependent that itself waits for this object closes a cycle. Waiting for it would deadlock.
+  const above = waitingOwners(state, object);
   const isBlocked = dependents(state, object.metadata.uid).some(({ object: { metadata } }) =>
-    metadata.ownerReferences?.some(({ uid, blockOwnerDeletion }) =>
+    !above.has(metadata.uid) && metadata.ownerReferences?.some(({ uid, blockOwnerDeletion }) =>
       uid === object.metadata.uid && blockOwnerDeletion === true));
   const last = isBlocked ? null : withoutFinalizer(resource, object, foregroundFinalizer);
   return last === null ? nothing : { steps: [{ ops: [last] }] };
+}
+
+/** The object and the owners whose foreground deletion it blocks, directly or not, by uid. */
+function waitingOwners(state: State, object: KubeObject): ReadonlyMap<string, KubeObject> {
+  const found = new Map([[object.metadata.uid, object]]);
+  for (const dependent of found.values()) {
+    for (const reference of dependent.metadata.ownerReferences ?? []) {
+      const key = reference.blockOwnerDeletion === true ? ownerKey(state, reference, dependent) : null;
+      const owner = key === null ? null : get(state, key);
+      if (owner?.metadata.uid === reference.uid && waits(owner)) found.set(reference.uid, owner);
+    }
+  }
+  return found;
 }
 
 type Standing = 'solid' | 'dangling' | 'waiting' | 'unknown';

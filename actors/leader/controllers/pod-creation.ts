@@ -14,6 +14,7 @@ import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/
 import { limits } from '../../../cluster/limits.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Note, ReconcileContext, Step } from './controller.ts';
+import { pinnedNodeProblem } from './pinned-node.ts';
 
 export interface Creation {
   readonly owner: KubeObject;
@@ -43,6 +44,8 @@ export function creations(state: State, what: Creation, count: number, context: 
   const most = podsPerCommand(what.template), slow = context.refusal !== null;
   const taken = new Set<string>(), steps: Step[] = [], askedMax = slow ? 1 : limits.podsAskedMax;
   const refused: Note = { ...noteOf(owner, 'FailedCreate', 'Error creating: '), type: 'Warning' };
+  const closed = count === 0 ? null : pinnedNodeProblem(state, owner, what.template);
+  if (closed !== null) return [{ ops: [], refused, denied: closed }];
   let left = context.asked === true ? Math.min(count, askedMax) : count;
   while (left > 0 && !(slow && steps.length >= limits.slowStartCommands)) {
     const size = Math.min(slow ? 2 ** steps.length : most, most, left);

@@ -8,12 +8,14 @@ import { isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { withFastFailover } from '../../../cluster/objects/outages.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { claimable, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { timingsOf } from '../../../cluster/state/timings.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { claim, ownersOf } from './claim.ts';
 import { nothing } from './controller.ts';
@@ -45,7 +47,7 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   if (set.metadata.deletionTimestamp === undefined && steps.length === 0) {
     if (surplus < 0 && backoffMs === 0) {
       const count = Math.min(-surplus, limits.replicaSetBurstMax);
-      steps.push(...creations(state, creationOf(set, context), count, context));
+      steps.push(...creations(state, creationOf(state, set, context), count, context));
     } else if (surplus > 0) {
       const count = Math.min(surplus, limits.replicaSetBurstMax);
       steps.push(...deletions(set, deletionOrder(pods).slice(0, count), context));
@@ -67,9 +69,10 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
 
 const user = controllerUser('replicaset-controller');
 
-const creationOf = (set: ReplicaSet, context: ReconcileContext): Creation => ({
+const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
   owner: set, template: set.spec.template, user,
-  newPod: () => podFromTemplate(set, set.spec.template, context),
+  newPod: () => withFastFailover(
+    podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds),
 });
 
 // ── status ───────────────────────────────────────────────────────────────────────────────────────────────

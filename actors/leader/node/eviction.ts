@@ -23,6 +23,12 @@ import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
+import { isRestarting } from '../../../cluster/objects/outages.ts';
+import { timingsKey } from '../../../cluster/state/timings.ts';
+import type { PeerServices } from '../../services.ts';
+import { defaultTolerationsOf } from './default-tolerations.ts';
+import { createFailover } from './failover.ts';
+import type { Failover } from './failover.ts';
 import { readyStatus, taintNotReady, taintUnreachable } from './lifecycle.ts';
 
 export { tolerates };
@@ -36,6 +42,12 @@ export const evictionController: ControllerDefinition = {
   reconcile: evict,
 };
 
+/** The controller as a leader runs it, with default tolerations extended as `failover.ts` decides. */
+export function createEvictionController(services: PeerServices): ControllerDefinition {
+  const failover = createFailover(services);
+  return { ...evictionController, reconcile: (state, key, context) => evict(state, key, context, failover) };
+}
+
 const noExecute = (node: Node): readonly Taint[] =>
   (node.spec?.taints ?? []).filter(({ effect }) => effect === 'NoExecute');
 
@@ -44,6 +56,7 @@ const nodeOf = (state: State, pod: Pod): Node | null =>
 
 function threatened(state: State, { type, key, object, previous }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
+  if (key === timingsKey) return [...evictionController.allKeys(state)];
   if (type === 'DELETED') return [];
   if (resource === resources.pods) {
     const node = nodeOf(state, object as Pod);
@@ -51,20 +64,23 @@ function threatened(state: State, { type, key, object, previous }: Change): read
   }
   if (resource !== resources.nodes) return [];
   const taints = noExecute(object as Node), before = previous === null ? [] : noExecute(previous as Node);
-  if (taints.length === 0 || sameContent(taints, before)) return [];
+  const isSameNotice = previous !== null && isRestarting(previous) === isRestarting(object);
+  if (taints.length === 0 || (sameContent(taints, before) && isSameNotice)) return [];
   return podsOnNode(state, name).map((pod) => keyOf(resources.pods, pod));
 }
 
-export function evict(state: State, key: string, { nowWallMs }: ReconcileContext): Reconciliation {
+export function evict(state: State, key: string, { nowWallMs }: ReconcileContext, failover?: Failover): Reconciliation {
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null || isTerminating(pod) || isEnded(pod)) return nothing;
   const node = nodeOf(state, pod);
   const taints = node === null ? [] : noExecute(node);
   const dueMs = evictionDueMs(pod, taints, nowWallMs);
-  if (dueMs === null) return nothing;
+  if (node === null || dueMs === null) return nothing;
   if (dueMs > nowWallMs) return { steps: [], requeueAfterMs: dueMs - nowWallMs };
   const forSilence = taints.every((taint) => taint.key === taintNotReady || taint.key === taintUnreachable);
   if (forSilence && isDisrupted(state)) return { steps: [], requeueAfterMs: limits.evictionRetryMs };
+  const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, failover);
+  if (extraMs > 0) return { steps: [], requeueAfterMs: extraMs };
   const leaving = disrupted(
     pod, 'DeletionByTaintManager', 'Taint manager: deleting due to NoExecute taint', nowWallMs);
   const op = deletion(resources.pods, leaving, { nowWallMs });
@@ -79,12 +95,28 @@ export function evict(state: State, key: string, { nowWallMs }: ReconcileContext
   return { steps: [{ ops: [op], notes: [note] }] };
 }
 
+/** How much longer a pod stays whose tolerations have run out. Explicit tolerations are never extended. */
+function extensionMs(state: State, pod: Pod, node: Node, nowWallMs: number, failover: Failover): number {
+  const defaults = defaultTolerationsOf(state, pod);
+  const leftMsWith = (tolerationSeconds: number): number => {
+    const tolerations = (pod.spec.tolerations ?? [])
+      .map((one) => defaults.includes(one) ? { ...one, tolerationSeconds } : one);
+    const dueMs = evictionDueMs({ ...pod, spec: { ...pod.spec, tolerations } }, noExecute(node), nowWallMs);
+    return (dueMs ?? Infinity) - nowWallMs;
+  };
+  const explicitMs = leftMsWith(Infinity);
+  if (explicitMs <= 0) return 0;
+  const extendedMs = leftMsWith(failover.toleratedSeconds(pod, node));
+  return extendedMs > 0 ? extendedMs : Math.min(explicitMs, failover.holdMs(node));
+}
+
 /** When the pod has to go, in wall-clock milliseconds; null: never, as things are. */
 export function evictionDueMs(pod: Pod, taints: readonly Taint[], nowWallMs: number): number | null {
   let due: number | null = null;
   // One that came later, and tolerates the taint for a while, has that while too; unless a leader whose clock
   // was ahead wrote down when it came.
-  const boundMs = parseTime(conditionOf(pod.status?.conditions, 'PodScheduled')?.lastTransitionTime) ?? 0;
+  const boundMs = parseTime(conditionOf(pod.status?.conditions, 'PodScheduled')?.lastTransitionTime)
+    ?? parseTime(pod.metadata.creationTimestamp) ?? 0;
   const cameMs = boundMs > nowWallMs ? 0 : boundMs;
   for (const taint of taints) {
     const matching = (pod.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));

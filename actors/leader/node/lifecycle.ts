@@ -57,7 +57,7 @@ function conditionsAsSeen(
 /** The Ready condition that this calls for; null where it is too early to say. */
 function readyAsSeen(node: Node, phase: NodePhase, beat: Beat | null): Condition | null {
   switch (phase) {
-    case 'joining': case 'suspect': return null;
+    case 'joining': case 'leased': case 'suspect': return null;
     case 'ready':
       if (beat === null) return null;
       return beat.ready

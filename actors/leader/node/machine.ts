@@ -9,8 +9,9 @@
 import { setup } from 'xstate';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
 
-export type NodePhase = 'joining' | 'ready' | 'suspect' | 'unreachable' | 'lost';
+export type NodePhase = 'joining' | 'ready' | 'leased' | 'suspect' | 'unreachable' | 'lost';
 
 /** `silent`: gossip knows no such member. */
 export interface SeenEvent { readonly type: 'seen'; readonly status: Liveness | 'silent' }
@@ -20,22 +21,28 @@ export interface NodeInput { readonly name: string; readonly alreadyUnreachable:
 /** `wake`: something may have to be written of this node. `graceMs`: the configured node grace, or 0. */
 export function nodeMachine(wake: (name: string) => void, graceMs: () => number = () => 0) {
   return setup({
-    types: { context: {} as NodeInput, input: {} as NodeInput, events: {} as SeenEvent },
+    types: { context: {} as NodeInput, input: {} as NodeInput, events: {} as SeenEvent | { type: 'renewed' } },
     actions: { wake: ({ context }) => wake(context.name) },
     delays: { grace: () => graceMs() || limits.nodeUnreachableAfterSuspectMs },
     guards: {
-      alive: ({ event }) => event.status === 'alive',
-      suspect: ({ event }) => event.status === 'suspect',
-      dead: ({ event }) => event.status === 'dead',
-      deadWithoutGrace: ({ event }) => event.status === 'dead' && graceMs() === 0,
+      alive: ({ event }) => event.type === 'seen' && event.status === 'alive',
+      suspect: ({ event }) => event.type === 'seen' && event.status === 'suspect',
+      dead: ({ event }) => event.type === 'seen' && event.status === 'dead',
+      deadWithoutGrace: ({ event }) => event.type === 'seen' && event.status === 'dead' && graceMs() === 0,
       /** The leader before this one has seen it out. */
-      knownDead: ({ event, context }) => event.status === 'dead' && context.alreadyUnreachable,
+      knownDead: ({ event, context }) => event.type === 'seen' && event.status === 'dead' && context.alreadyUnreachable,
     },
   }).createMachine({
     id: 'node',
     context: ({ input }) => input,
     initial: 'joining',
+    on: { renewed: '.leased' },
     states: {
+      // A Node without a peer, kept alive by its Lease.
+      leased: {
+        on: { renewed: { target: 'leased', reenter: true }, seen: [{ guard: 'alive', target: 'ready' }] },
+        after: { [failoverLimits.kubernetesNodeGraceMs]: { target: 'unreachable' } },
+      },
       joining: {
         on: {
           seen: [
@@ -74,7 +81,7 @@ export function nodeMachine(wake: (name: string) => void, graceMs: () => number 
       unreachable: {
         entry: 'wake',
         on: { seen: [{ guard: 'alive', target: 'ready' }] },
-        after: { [limits.defaultTolerationSeconds * 1000]: { target: 'lost' } },
+        after: { [failoverLimits.replicaTolerationSeconds * 1000]: { target: 'lost' } },
       },
       // Its pods are being replaced elsewhere.
       lost: {

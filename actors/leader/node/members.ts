@@ -17,9 +17,11 @@ import { createRecorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
 import type { RootActor } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
+import { hasReadyReplicaElsewhere, trustedForMs } from './last-replicas.ts';
 import { lifecycleSteps, peerIdAnnotation, readyStatus } from './lifecycle.ts';
 import { nodeMachine } from './machine.ts';
 import type { NodePhase } from './machine.ts';
+import { isRenewal } from './renewals.ts';
 
 export interface NodeActors {
   changes(changes: readonly Change[]): void;
@@ -105,6 +107,10 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
         if (type === 'DELETED') unwatch(object.metadata.name);
         else watch(object as Node);
       }
+      for (const change of changes) {
+        const one = watched.get(change.object.metadata.name);
+        if (one?.peer === null && isRenewal(change)) one.actor.send({ type: 'renewed' });
+      }
       lifecycle.changes(changes);
     },
     liveness(peer) {
@@ -148,8 +154,10 @@ function lifecycleController(
       if (known?.stranger === true) return { steps: [{ ops: [deleteOp(resources.nodes, node)] }] };
       const beat: Beat | null = known?.beat ?? null;
       const pods = phase === 'unreachable' || phase === 'lost' ? podsOnNode(state, node.metadata.name) : [];
-      const steps = lifecycleSteps(node, pods, phase, beat, nowWallMs);
-      return steps.length === 0 ? nothing : { steps };
+      const trustedMs = pods.length === 0 ? 0 : trustedForMs(node, nowWallMs);
+      const doubted = trustedMs === 0 ? pods : pods.filter((pod) => hasReadyReplicaElsewhere(state, pod));
+      const steps = lifecycleSteps(node, doubted, phase, beat, nowWallMs);
+      return trustedMs === 0 ? { steps } : { steps, requeueAfterMs: trustedMs };
     },
   };
 }

@@ -5,7 +5,7 @@
 import { disrupted } from '../../../cluster/objects/conditions.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -15,6 +15,7 @@ import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { readyStatus } from './lifecycle.ts';
 
 const endedKey = 'pods/ended';
 
@@ -31,10 +32,14 @@ export const podCollectionController: ControllerDefinition = {
 
 const isPlaced = (pod: Pod): boolean => (pod.spec.nodeName ?? '') !== '';
 
+/** With this taint an operator confirms that the node is powered off, so its pods have stopped. */
+const isOutOfService = (node: Node): boolean =>
+  readyStatus(node) !== 'True' && (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
+
 function concerned(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
   if (resource === resources.pods && type !== 'DELETED') return [key];
-  const gone = resource === resources.nodes && type === 'DELETED';
+  const gone = resource === resources.nodes && (type === 'DELETED' || isOutOfService(object));
   return gone ? podsOnNode(state, name || object.metadata.name).map((pod) => keyOf(resources.pods, pod)) : [];
 }
 
@@ -43,7 +48,8 @@ export function collectPod(state: State, key: string, context: ReconcileContext)
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null) return nothing;
   if (!isPlaced(pod)) return isTerminating(pod) ? remove(pod) : nothing;
-  if (get(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? '')) !== null) return nothing;
+  const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
+  if (node !== null && !(isTerminating(pod) && isOutOfService(node))) return nothing;
   return isEnded(pod) ? remove(pod) : { steps: [{ ops: orphanOps(pod, context) }] };
 }
 

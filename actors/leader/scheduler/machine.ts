@@ -33,6 +33,8 @@ import type { ClusterView } from './view.ts';
 
 export interface SchedulerActor {
   changes(changes: readonly Change[]): void;
+  /** Where a new pod like this one would go now. Null if nowhere, or if the view is still loading. */
+  predict(pod: Pod): string | null;
   figures(): SchedulerFigures;
   stop(): void;
 }
@@ -78,6 +80,11 @@ export function createScheduler(services: PeerServices, term: Term): SchedulerAc
     changes(changes) {
       const own = changes.filter(concerns);
       if (own.length > 0) actor.send({ type: 'changes', changes: own });
+    },
+    predict(pod) {
+      const { nodeName: _, ...spec } = pod.spec;
+      if (actor.snapshot().context.unseen !== null || spec.schedulerName !== schedulerName) return null;
+      return decide({ ...pod, spec, status: {} }, view, services.state(), profile).node;
     },
     figures() {
       const { queue, attempts } = actor.snapshot().context;

@@ -114,7 +114,7 @@ function preconditionProblem({ metadata }: Pod, { uid: id, resourceVersion }: De
 // ── what becomes of it ───────────────────────────────────────────────────────────────────────────────────
 
 /** What the pod costs its budget: nothing, where nobody misses it; or why it has to stay. */
-function chargeFor(state: State, pod: Pod, nowWallMs: number): readonly Op[] | Problem {
+export function chargeFor(state: State, pod: Pod, nowWallMs: number): readonly Op[] | Problem {
   const { phase = 'Pending' } = pod.status ?? {}, { name, deletionTimestamp } = pod.metadata;
   if (deletionTimestamp !== undefined || !['Running', 'Unknown'].includes(phase)) return [];
   const [budget, ...others] = budgetsOf(state, pod);

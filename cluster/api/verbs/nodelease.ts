@@ -28,11 +28,14 @@ const durationSeconds = 40;
 const isOfLeases = ({ resource }: ResourceRoute): boolean =>
   resource.group === 'coordination.k8s.io' && resource.resource === 'leases';
 
+/** A Node without a peer has no beats. It stores and renews a real Lease instead. */
+const hasPeer = ({ metadata }: Node): boolean => metadata.annotations?.['shoal.dev/peer-id'] !== undefined;
+
 /** The Lease of the node that the path names; null: it names none. */
 export function nodeLease({ route, state, context }: Writing): KubeObject | null {
   if (!isOfLeases(route) || route.namespace !== nodeLeaseNamespace) return null;
   const node = get<Node>(state, objectKey(resources.nodes, '', route.name));
-  return node === null ? null : leaseOf(node, context);
+  return node === null || !hasPeer(node) ? null : leaseOf(node, context);
 }
 
 /** What is stored, and the Leases of all nodes where they belong into the list. */
@@ -42,7 +45,7 @@ export function withNodeLeases(
   const { namespace } = route;
   if (!isOfLeases(route) || (namespace !== '' && namespace !== nodeLeaseNamespace)) return stored;
   const taken = new Set(stored.map(placeOf));
-  const views = list<Node>(state, resources.nodes).map((node) => leaseOf(node, context))
+  const views = list<Node>(state, resources.nodes).filter(hasPeer).map((node) => leaseOf(node, context))
     .filter((lease) => !taken.has(placeOf(lease)));
   return [...stored, ...views].sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
 }

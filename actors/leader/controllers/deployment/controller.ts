@@ -260,7 +260,7 @@ function createNewSet(state: State, rollout: Rollout, context: ReconcileContext)
     const next = { ...deployment, status: { ...deployment.status, collisionCount } };
     return { steps: [{ ops: [updateOp(resources.deployments, deployment, next)] }] };
   }
-  const revision = maxRevision(all) + 1;
+  const revision = maxRevision(all) + 1n;
   const replicas = newSetReplicas(deployment, all, 0);
   const { matchLabels, matchExpressions } = deployment.spec.selector;
   const set: ReplicaSet = newborn(
@@ -324,7 +324,7 @@ function numberNewSet(
 ): Reconciliation | null {
   const { deployment, oldSets } = rollout;
   const ops: Op[] = [];
-  const annotations = newSetAnnotations(deployment, newSet.metadata.annotations, maxRevision(oldSets) + 1);
+  const annotations = newSetAnnotations(deployment, newSet.metadata.annotations, maxRevision(oldSets) + 1n);
   const minReadySeconds = deployment.spec.minReadySeconds ?? 0;
   const respecced = (newSet.spec.minReadySeconds ?? 0) !== minReadySeconds;
   const metadata = {
@@ -366,7 +366,7 @@ function numberNewSet(
 /** The Deployment at this revision with this status; null where nothing changes. */
 function revised(
   deployment: Deployment,
-  revision: number,
+  revision: bigint,
   status: DeploymentStatus | undefined,
 ): Deployment | null {
   const annotations = { ...deployment.metadata.annotations, [revisionAnnotation]: String(revision) };

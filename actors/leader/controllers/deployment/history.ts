@@ -59,25 +59,28 @@ export function findNewSet(deployment: Deployment, sets: readonly ReplicaSet[]):
   return byAge(sets).find((set) => sameTemplate(set.spec.template, deployment.spec.template)) ?? null;
 }
 
-export function revisionOf(object: { readonly metadata: ObjectMeta }): number {
-  const text = object.metadata.annotations?.[revisionAnnotation] ?? '';
-  return /^[0-9]{1,15}$/.test(text) ? Number(text) : 0;
+/** Revisions are 64-bit integers, which a number can't hold. */
+const parseRevision = (text = ''): bigint => /^[0-9]{1,19}$/.test(text) ? BigInt(text) : 0n;
+
+export function revisionOf(object: { readonly metadata: ObjectMeta }): bigint {
+  return parseRevision(object.metadata.annotations?.[revisionAnnotation]);
 }
 
-export function maxRevision(sets: readonly ReplicaSet[]): number {
-  return sets.reduce((most, set) => Math.max(most, revisionOf(set)), 0);
+export function maxRevision(sets: readonly ReplicaSet[]): bigint {
+  // Like Kubernetes, ignore what doesn't fit into 64 bits.
+  return sets.map(revisionOf).reduce((most, one) => one > most && one < 2n ** 63n ? one : most, 0n);
 }
 
 /** The annotations of the ReplicaSet that is the newest revision from now on. */
 export function newSetAnnotations(
-  deployment: Deployment, known: Readonly<Record<string, string>> | undefined, revision: number,
+  deployment: Deployment, known: Readonly<Record<string, string>> | undefined, revision: bigint,
 ): Readonly<Record<string, string>> {
   const out: Record<string, string> = { ...known };
   for (const [key, value] of Object.entries(deployment.metadata.annotations ?? {})) {
     if (!ownAnnotations.includes(key)) out[key] = value;
   }
   const old = known?.[revisionAnnotation];
-  if (old !== undefined && Number(old) >= revision) return out;
+  if (old !== undefined && parseRevision(old) >= revision) return out;
   out[revisionAnnotation] = String(revision);
   if (old !== undefined) out[historyAnnotation] = withinBound([known?.[historyAnnotation], old]);
   return out;
@@ -101,7 +104,7 @@ export function setsToForget(deployment: Deployment, oldSets: readonly ReplicaSe
   const surplus = alive.length - limit;
   if (surplus <= 0) return [];
   return [...byAge(alive)]
-    .sort((a, b) => revisionOf(a) - revisionOf(b))
+    .sort((a, b) => Number(revisionOf(a) - revisionOf(b)))
     .slice(0, surplus)
     .filter((set) => (set.status?.replicas ?? 0) === 0 && (set.spec.replicas ?? 1) === 0
       && (set.metadata.generation ?? 0) <= (set.status?.observedGeneration ?? 0));

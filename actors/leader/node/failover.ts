@@ -1,0 +1,74 @@
+// Replace early, destroy late: the reasons to keep a pod on a failed node after its default toleration has run out.
+// A new leader starts with an empty batch and a fresh cold-start grace; everything else comes from the state.
+
+import { objectKey, peerId } from '../../../cluster/ids.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { isReplaceable, isRestarting } from '../../../cluster/objects/outages.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import { timingsOf } from '../../../cluster/state/timings.ts';
+import type { PeerServices } from '../../services.ts';
+import { peerIdAnnotation, readyStatus } from './lifecycle.ts';
+
+export interface Failover {
+  /** The least time for which the pod's default tolerations last on this node. */
+  toleratedSeconds(pod: Pod, node: Node): number;
+  /** How long evictions from the node must still wait. An answer of 0 adds the node to the current batch. */
+  holdMs(node: Node): number;
+}
+
+export function createFailover(services: PeerServices): Failover {
+  const electedMs = services.nowMs();
+  /** The start of the outage for which each node was admitted to a batch. */
+  const admitted = new Map<string, string>();
+  let batchStartMs = -Infinity, batchSize = 0;
+
+  function returnWaitMs(node: Node): number {
+    const peer = node.metadata.annotations?.[peerIdAnnotation];
+    if (peer === undefined) return 0;
+    const { status, beat } = services.liveness(peerId(peer));
+    // No heartbeat since this process started: the whole cluster may have been down, and the node may still be booting.
+    if (beat === null) return electedMs + timingsOf(services.state()).restartGraceSeconds * 1000 - services.nowMs();
+    // The node is back, and its taint is about to be removed or replaced.
+    return status === 'alive' && (beat.ready || readyStatus(node) === 'Unknown') ? limits.evictionRetryMs : 0;
+  }
+
+  function batchWaitMs(node: Node): number {
+    const state = services.state();
+    const outage = conditionOf(node.status?.conditions, 'Ready')?.lastTransitionTime ?? '';
+    if (admitted.get(node.metadata.name) === outage) return 0;
+    const leftMs = batchStartMs + timingsOf(state).evictionIntervalSeconds * 1000 - services.nowMs();
+    if (leftMs <= 0) startBatch();
+    const share = Math.ceil(list(state, resources.nodes).length * failoverLimits.evictionBatchPercent / 100);
+    if (batchSize >= Math.max(failoverLimits.evictionBatchNodesMin, share)) return leftMs;
+    batchSize += 1;
+    admitted.set(node.metadata.name, outage);
+    return 0;
+  }
+
+  function startBatch(): void {
+    batchStartMs = services.nowMs();
+    batchSize = 0;
+    for (const name of admitted.keys()) {
+      if (get(services.state(), objectKey(resources.nodes, '', name)) === null) admitted.delete(name);
+    }
+  }
+
+  return {
+    toleratedSeconds(pod, node) {
+      const { tolerationSeconds, restartGraceSeconds } = timingsOf(services.state());
+      return Math.max(
+        tolerationSeconds,
+        isReplaceable(pod) ? 0 : limits.defaultTolerationSeconds,
+        isRestarting(node) ? restartGraceSeconds : 0,
+      );
+    },
+    holdMs(node) {
+      const waitMs = returnWaitMs(node);
+      return waitMs > 0 ? waitMs : batchWaitMs(node);
+    },
+  };
+}

@@ -1,0 +1,23 @@
+// Limits on how fast pods are moved when nodes fail and return.
+
+export const failoverLimits = {
+  /** Default toleration of an outage for replicas that can start elsewhere. Short, so that failover takes seconds. */
+  replicaTolerationSeconds: 5,
+  /** Default time for a node that is expected back: enough for an upgrade or an ordinary reboot. */
+  restartGraceSeconds: 120,
+  /** A stopping peer waits this long for its notice to commit. Without a quorum it never would. */
+  restartNoticeMs: 1_000,
+  /** Pause before a notice is written again after a conflict or without a leader. */
+  restartNoticeRetryMs: 200,
+  /** How long a node may be silent before Kubernetes stops trusting it. */
+  kubernetesNodeGraceMs: 50_000,
+  /** Default time between batches of nodes whose pods are evicted; Kubernetes takes one node in this time. */
+  evictionIntervalSeconds: 10,
+  /** Nodes in one batch. Two may always fail together, and a third of a large cluster takes four batches. */
+  evictionBatchNodesMin: 2,
+  evictionBatchPercent: 10,
+  /** Pods moved by one round of rebalancing, so that a returning node isn't flooded with image pulls. */
+  rebalancedPodsMax: 5,
+  /** ReplicaSets examined in one round. Each may cost a trial placement on the leader's event loop. */
+  rebalanceSetsMax: 64,
+} as const;
