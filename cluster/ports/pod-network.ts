@@ -6,6 +6,8 @@ import type { NetworkConfig } from '../objects/network-config.ts';
 export interface PodNetworkPort {
   /** Replaces the previous plan. The adapter retries by itself, and what it sets up outlives the peer. */
   configure(plan: NetworkPlan): void;
+  /** Whether this node's pods are attached to a bridge that has the first address of its subnet. */
+  usesBridge?(): boolean;
 }
 
 export interface NetworkPlan {

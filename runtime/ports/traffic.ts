@@ -88,6 +88,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       overriddenFlags(requested, plan.config).forEach(warn);
       update();
     },
+    usesBridge: () => leases !== null,
     openBridge(dir) {
       if (kernel === null) return null;
       leases = openLeases(join(dir, 'pod-addresses'));

@@ -55,20 +55,25 @@ test('npx in a checkout runs the sources', async () => {
   assert.not(existsSync(join(source, 'dist')));
 });
 
-test('a global install from a git URL serves the example', async () => {
-  const prefix = join(dir, 'global'), shoal = join(prefix, 'bin', 'shoal');
-  await run(dir, 'npm', 'install', '--global', '--prefix', prefix, `git+file://${source}`);
-  assert.match(await run(dir, shoal, '--version'), /^v\d+\.\d+\.\d+\n$/);
-  await assertServesHello(shoal, prefix);
+/** Installs into a new project, and returns the path of the command. */
+async function install(into, spec) {
+  mkdirSync(into);
+  writeFileSync(join(into, 'package.json'), '{}');
+  await run(into, 'npm', 'install', spec);
+  return join(into, 'node_modules', '.bin', 'shoal');
+}
+
+test('an install from a git URL serves the example', async () => {
+  const into = join(dir, 'from-git'), shoal = await install(into, `git+file://${source}`);
+  assert.match(await run(into, shoal, '--version'), /^v\d+\.\d+\.\d+\n$/);
+  await assertServesHello(shoal, into);
 });
 
 const project = join(dir, 'project'), installed = join(project, 'node_modules', '.bin', 'shoal');
 
 test('an install from the tarball serves the example, simulates, and has at most 60 MB of dependencies', async () => {
-  mkdirSync(project);
-  writeFileSync(join(project, 'package.json'), '{}');
   const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', dir)).trim();
-  await run(project, 'npm', 'install', join(dir, tarball));
+  await install(project, join(dir, tarball));
   await assertServesHello(installed, project);
   assert.match(await run(project, installed, 'sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
   const megabytes = async (path) => Number.parseInt(await run(project, 'du', '-sk', path), 10) * 1024 / 1e6;

@@ -1,7 +1,7 @@
 // Chooses the nameservers for this node's pods: their own peer, and a standby for the time when that restarts.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { formatSubnet, gatewayOf } from '../../../cluster/objects/ipv4.ts';
+import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -10,12 +10,15 @@ import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
 
 /** Null if the peer has no DNS port. */
-export function nodeDns(services: Pick<PeerServices, 'host' | 'state'>): NodeDns | null {
+export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>): NodeDns | null {
   const port = services.host?.ports.dns;
   if (port === undefined) return null;
-  const own = port.address();
-  const servers = own === null ? [] : withStandby(own, list<Node>(services.state(), resources.nodes));
-  return { ...port.hostFiles(), servers };
+  const nodes = list<Node>(services.state(), resources.nodes);
+  // The port learns the bridge's address a moment after the peer starts. Running pods must keep it meanwhile.
+  const bridged = services.host?.ports.podNetwork?.usesBridge?.() === true
+    ? nodes.find(({ metadata }) => metadata.name === services.self.name) : undefined;
+  const own = bridged === undefined ? port.address() : serverOf(bridged);
+  return { ...port.hostFiles(), servers: own === null ? [] : withStandby(own, nodes) };
 }
 
 /** The standby is the next ready node on the pod network by name, so each node stands by for about one other. */
@@ -35,5 +38,5 @@ const isReady = ({ status }: Node): boolean => conditionOf(status?.conditions, '
 function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);
   const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
-  return subnet === null || runsProcesses ? null : gatewayOf(formatSubnet(subnet));
+  return subnet === null || runsProcesses ? null : firstAddress(subnet);
 }
