@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { extractDescriptions } from '../../runtime/descriptions.ts';
-import { bundleLibp2p } from './bundle-libp2p.ts';
+import { bundleDependencies } from './bundle-dependencies.ts';
 import { writeMovedModules } from './moved-modules.ts';
 
 process.chdir(join(import.meta.dirname, '..', '..'));
@@ -17,5 +17,5 @@ for (const project of ['tsconfig.build.json', ...globSync('sim/**/tsconfig.build
 for (const asset of globSync('{runtime,sim}/**/*.css')) cpSync(asset, join('dist', asset));
 writeFileSync(join('dist', 'runtime', 'descriptions.json'), JSON.stringify(extractDescriptions()));
 writeFileSync(join('dist', 'scenario.schema.json'), execFileSync(process.execPath, ['sim/main.ts', 'schema']));
-bundleLibp2p('dist');
+bundleDependencies('dist');
 writeMovedModules('dist');

@@ -1,17 +1,20 @@
-// Bundles libp2p into dist/vendor/. Its packages ship their sources, source maps and browser builds, and would
-// take about 30 MB of each install. That is why package.json lists them as development dependencies.
+// Bundles libp2p and dockerode into dist/vendor/. With their sources, source maps and browser builds they would take
+// over 40 MB of each install. That is why package.json lists them as development dependencies.
 
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { buildSync } from 'esbuild';
 
-const libp2pImport = /(?<=\bfrom |\bimport\()['"](libp2p|@(?:libp2p|chainsafe|multiformats)\/[\w/-]+)['"]/g;
+const bundledImport = /(?<=\bfrom |\bimport\()['"](dockerode|libp2p|@(?:libp2p|chainsafe|multiformats)\/[\w/-]+)['"]/g;
 
-export function bundleLibp2p(dist: string): void {
+export function bundleDependencies(dist: string): void {
   const outdir = join(dist, 'vendor');
   const { metafile } = buildSync({
     entryPoints: redirectImports(dist, outdir),
     outdir, bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node24', metafile: true,
+    // ssh2 falls back to JavaScript without these.
+    external: ['*.node', 'cpu-features'],
+    define: { __dirname: 'import.meta.dirname' },
     // The CommonJS modules among the dependencies require Node's built-in modules.
     banner: { js: "const require = globalThis.process.getBuiltinModule('module').createRequire(import.meta.url);" },
   });
@@ -22,7 +25,7 @@ export function bundleLibp2p(dist: string): void {
 function redirectImports(dist: string, outdir: string): Record<string, string> {
   const entries: Record<string, string> = {};
   for (const file of globSync(join(dist, 'runtime', '**', '*.js'))) {
-    writeFileSync(file, readFileSync(file, 'utf8').replace(libp2pImport, (_, specifier: string) => {
+    writeFileSync(file, readFileSync(file, 'utf8').replace(bundledImport, (_, specifier: string) => {
       const name = specifier.replace('@', '').replaceAll('/', '-');
       entries[name] = specifier;
       return `'${relative(dirname(file), join(outdir, name))}.js'`;
