@@ -32,6 +32,8 @@ export const toldReason = 'it was told to stop';
 export type Lifecycle =
   | { readonly type: 'joining'; readonly address: string }
   | { readonly type: 'member' }
+  /** No leader answers, so it runs its pods from the stored state. */
+  | { readonly type: 'isolated' }
   | { readonly type: 'caught-up' }
   /** Its disk knows that it is a member: from now on it starts as one. */
   | { readonly type: 'durable' }
@@ -113,7 +115,10 @@ export function createPeer(
     runtimeMetrics: calls.runtime.families, leaderFigures: leadership.figures,
   });
   const catchUp = createCatchUp(core, replication, {
-    isolated: agents.start,
+    isolated() {
+      lifecycle({ type: 'isolated' });
+      agents.start();
+    },
     caughtUp() {
       advance('caught-up');
       membership.joining.stop();

@@ -182,10 +182,10 @@ function hearDoor(j: Joiner, door: PeerId, message: JoinMessage): JoinerEffect[]
       return answers ? onChallenge(j, door, message.nonce, message.proof) : [];
     }
     case 'admitted': {
-      if (j.stage !== 'requested') return fail(j, 'the door did not prove that it knows the token', false);
+      if (j.stage !== 'requested') return fail(j, 'the member did not prove that it knows the token', false);
       const { clusterId, term, index, members } = message;
       if (!members.some(({ id }) => id === j.config.self)) {
-        return fail(j, 'the door says admitted, but its members do not include this peer', true);
+        return fail(j, 'admitted, but missing from the list of members', true);
       }
       j.stage = 'over';
       return [{ type: 'disarm', timer: 'join' }, { type: 'admitted', door, clusterId, term, index, members }];
@@ -201,7 +201,7 @@ function onChallenge(j: Joiner, door: PeerId, doorNonce: string, proof: string):
   const secret = parseToken(j.config.token)?.secret ?? '';
   const handshake = { door, joiner: self, doorNonce, joinerNonce: nonce };
   if (!nonceShape.test(doorNonce) || !equalProofs(proof, proofOf('door', secret, handshake))) {
-    return fail(j, 'the door does not know this token: a peer of another cluster, or a wrong token', false);
+    return fail(j, 'that member does not know this token: a wrong token, or a peer of another cluster', false);
   }
   j.stage = 'requested';
   const request = {
@@ -314,7 +314,7 @@ function challenge(
   if (token === null) return refuse(d, from, 'unknown or expired token', false);
   if (!nonceShape.test(joinerNonce)) return refuse(d, from, 'the nonce is not 32 hexadecimal digits', false);
   if (d.guests.size >= limits.doorHandshakesMax) {
-    return refuse(d, from, 'too many peers are joining through this door; try again', true);
+    return refuse(d, from, 'too many peers are joining through this member; try again', true);
   }
   // One greeting, heard twice, gets one answer: the guest may have answered that already.
   const doorNonce = again?.handshake.doorNonce ?? createNonce(random);

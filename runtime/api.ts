@@ -8,10 +8,12 @@ import type { Trust } from '../cluster/api/certificates/trust.ts';
 import { adminCertificate, keepTrust, servingCertificate } from './authority.ts';
 import { makeDefinitionsAhead } from './descriptions.ts';
 import { renewalMs } from './http/certificates.ts';
+import type { KeyPair } from './http/certificates.ts';
 import { writeKubeconfig } from './http/kubeconfig.ts';
 import type { KubeconfigPeer } from './http/kubeconfig.ts';
 import { revocationsOf } from './http/revocation.ts';
 import type { Clients } from './http/server.ts';
+import { memberContexts } from './member-contexts.ts';
 import type { Settings } from './settings.ts';
 
 export interface ApiOptions {
@@ -29,18 +31,19 @@ export interface Api {
   readonly serving: Promise<void>;
   /** Call after each event. Until the peer has caught up, its state may have an older CA than its disk. */
   observe(caughtUp: boolean): void;
-  /** Reissues the certificate and the kubeconfig for another address or other names. */
-  update(settings: Settings): void;
   close(): Promise<void>;
 }
 
 /** How often the age of the certificates is checked, and a failed renewal retried. */
 const checkMs = 60_000;
+/** How often the kubeconfig's contexts are compared with the members. */
+const contextsMs = 1_000;
 
 export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptions): Api {
   const serving = Promise.withResolvers<void>();
   const isJoining = settings.join !== null;
   let listening = false, issuedAtMs = -Infinity, work = Promise.resolve();
+  let credentials: { readonly ca: string; readonly admin: KeyPair } | null = null, savedContexts = '';
 
   const trustChanged = changeDetector(), accessChanged = changeDetector();
 
@@ -75,7 +78,8 @@ export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptio
       await clients.listen({ host, port: settings.apiPort, ca, serving: chain });
     }
     keepTrust(dir, current);
-    writeKubeconfig(join(dir, 'kubeconfig'), ca, await adminCertificate(authority, peer.id), contexts(), settings.name);
+    credentials = { ca, admin: await adminCertificate(authority, peer.id) };
+    saveKubeconfig();
     issuedAtMs = Date.now();
     if (listening) return log('renewed the certificates of the API and of the kubeconfig');
     listening = true;
@@ -84,8 +88,22 @@ export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptio
   }
 
   function contexts(): readonly KubeconfigPeer[] {
-    return [{ name: settings.name, server: ownServer(settings) }];
+    return [{ name: settings.name, server: ownServer(settings) }, ...memberContexts(peer)];
   }
+
+  function saveKubeconfig(): void {
+    if (credentials === null) return;
+    savedContexts = JSON.stringify(contexts());
+    writeKubeconfig(join(dir, 'kubeconfig'), credentials.ca, credentials.admin, contexts(), settings.name);
+  }
+
+  const contextsTimer = setInterval(() => {
+    try {
+      if (JSON.stringify(contexts()) !== savedContexts) saveKubeconfig();
+    } catch (error) {
+      log(`can't update the members in the kubeconfig: ${String(error)}`);
+    }
+  }, contextsMs).unref();
 
   // The clock can jump either way: a machine may start in 1970.
   const timer = setInterval(() => {
@@ -95,12 +113,9 @@ export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptio
   return {
     serving: serving.promise,
     observe,
-    update(next) {
-      settings = next;
-      if (trust !== null) reissue();
-    },
     close() {
       clearInterval(timer);
+      clearInterval(contextsTimer);
       return work;
     },
   };

@@ -14,11 +14,12 @@ import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../cluster/
 import { createPeer } from '../actors/peer.ts';
 import type { Lifecycle, Peer } from '../actors/peer.ts';
 import type { PeerConfig } from '../actors/core/core.ts';
-import { leftReason } from '../actors/membership/departures.ts';
+import { givenUpReason, leftReason, refusedPrefix } from '../actors/membership/departures.ts';
 import { createApi } from './api.ts';
 import { authorityObject, keepAuthority, readAuthority, readTrust, tokenKeysObject } from './authority.ts';
 import { openAudit } from './audit.ts';
 import { installedDescriptions } from './descriptions.ts';
+import { advertised } from './interfaces.ts';
 import { createLoopWatch } from './loop.ts';
 import { initialNetworkConfig, openTraffic } from './network-settings.ts';
 import { countBuffersWithHeap } from './node-flags.ts';
@@ -57,7 +58,7 @@ export interface RunningPeer {
 
 /** Starts the peer that lives in `dir`. Rejects with a clear error where it can't. */
 export async function startPeer(dir: string, given: Settings,
-  log: (line: string) => void): Promise<RunningPeer> {
+  log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
   countBuffersWithHeap();
   protectFromOomKiller();
   const events = createInbox(), audit = openAudit(given.audit, log);
@@ -65,7 +66,12 @@ export async function startPeer(dir: string, given: Settings,
   const disk = await openDisk(dir, events.deliver, keyFile === null ? {} : { keyFile });
   const origin = await originOf(dir, given, disk.recovery);
   writeSettings(dir, given);
-  const network = await createNetwork({ dir, listen: [given.listen], deliver: events.deliver });
+  const network = await createNetwork({
+    dir, listen: [given.listen], deliver: events.deliver,
+    advertise: (listening) => advertised(listening, given.hostIP),
+    duplicateOf: (original) => peer.stop(`${dir} is a copy of ${given.name}, which is running at ${original}; to add `
+      + `this machine as a new member, run \`shoal reset --dir ${dir}\`, then \`shoal join\` with a name of its own`),
+  });
   const flows = createFlowStreams((): ContainersPort => containers);
   const traffic = await openTraffic(given, network.peerId, log);
   const containers = await openContainers({
@@ -96,7 +102,7 @@ export async function startPeer(dir: string, given: Settings,
   writeFileSync(join(dir, 'pid'), `${process.pid}\n`);
 
   const { authority } = origin;
-  const config = { ...peerConfig(dir, settings, containers, authority), audit: audit?.policy ?? null };
+  const config = { ...peerConfig(dir, settings, containers, authority), audit: audit?.policy ?? null, hostProblem };
   const recovery = origin.founds ? founded(disk.recovery, network, settings) : disk.recovery;
 
   const ended = Promise.withResolvers<string>();
@@ -105,8 +111,13 @@ export async function startPeer(dir: string, given: Settings,
     if (event.type === 'durable') return become('member');
     log(describe(event));
     if (event.type === 'caught-up') caughtUp = true;
+    if (event.type === 'caught-up' && peer.log().members.length === 2) {
+      log('two machines do not survive a failure, and only one is sure to hold every write; join a third');
+    }
     if (event.type !== 'stopped') return;
     if (event.reason === leftReason) become('left');
+    if (event.reason === givenUpReason) become('given-up');
+    if (event.reason.startsWith(refusedPrefix)) become(settings.membership === 'member' ? 'member' : 'refused');
     ended.resolve(event.reason);
   };
   const become = (membership: Membership): void => {
@@ -114,7 +125,7 @@ export async function startPeer(dir: string, given: Settings,
       writeSettings(dir, { ...settings, join: null, membership });
     }
   };
-  const peer = createPeer(ports, config, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, config, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     log(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }
@@ -188,15 +199,20 @@ async function originOf(dir: string, settings: Settings, { log }: DiskRecovery):
   const empty = log.entries.length === 0 && log.snapshot.members.length === 0;
   const { join: through, membership } = settings;
   if (!empty && through !== null && membership === 'member') {
-    throw new Error(`${dir} already holds a peer of a cluster; \`shoal start --dir ${dir}\` brings it back`);
+    throw new Error(`${dir} already holds a peer of a cluster; to reconnect it to that cluster, run `
+      + `\`shoal start --dir ${dir} --peer ${through.address}\`; to erase it and join as a new member, run `
+      + `\`shoal reset --dir ${dir}\` first`);
   }
-  if (!empty && membership !== 'left') return { founds: false, authority: readAuthority(dir) };
-  if (through !== null && membership !== 'left') return { founds: false, authority: null };
+  const isOut = membership !== 'none' && membership !== 'member';
+  if (!empty && !isOut) return { founds: false, authority: readAuthority(dir) };
+  if (through !== null && !isOut) return { founds: false, authority: null };
   if (membership !== 'none') {
-    const what = membership === 'left' ? 'has left its cluster'
-      : 'was a member of a cluster, and its log is gone';
-    throw new Error(`the peer in ${dir} ${what}; to let it in again: \`shoal token create\` on another peer, `
-      + `then \`shoal join\` here; or remove ${dir}, and it founds a cluster of its own`);
+    const what = {
+      'left': 'has left its cluster', 'given-up': 'was left out when its cluster was recovered',
+      'refused': 'was refused when it tried to join', 'member': 'was a member of a cluster, but its log is gone',
+    }[membership];
+    throw new Error(`the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, `
+      + `or \`shoal reset --dir ${dir}\` to start a new cluster`);
   }
   const authority = readAuthority(dir) ?? await createAuthority(settings.name);
   keepAuthority(dir, authority);
@@ -223,6 +239,7 @@ function peerConfig(dir: string, settings: Settings,
     version: versionInfo.gitVersion,
     capacity: nodeCapacity(dir, settings),
     labels: {
+      ...settings.nodeLabels,
       'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
     },
     nodeInfo: {
@@ -231,7 +248,7 @@ function peerConfig(dir: string, settings: Settings,
       osImage: osImage(), kernelVersion: release(), ...machineIds(),
       containerRuntimeVersion: containers.version,
     },
-    join: settings.join,
+    join: settings.join, peers: settings.peers ?? [],
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
   };
@@ -268,6 +285,8 @@ function describe(event: Exclude<Lifecycle, { type: 'durable' }>): string {
   switch (event.type) {
     case 'joining': return `joining the cluster through ${event.address}`;
     case 'member': return 'member of the cluster; catching up';
+    case 'isolated': return 'no quorum; running this node\'s pods from its stored state '
+      + '(if the other members have new addresses, restart with --peer HOST:PORT)';
     case 'caught-up': return 'caught up; running';
     case 'leader': return event.leads ? `leads in term ${event.term}`
       : `no longer leads (term ${event.term})`;

@@ -4,8 +4,9 @@
 import {
   closeSync, existsSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeSync,
 } from 'node:fs';
-import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
+import { availableParallelism, hostname, totalmem } from 'node:os';
 import { join } from 'node:path';
+import { hostAddresses } from './interfaces.ts';
 import type { NetworkConfig } from '../cluster/objects/network-config.ts';
 import type { Thresholds } from '../cluster/ports/pressure.ts';
 
@@ -16,6 +17,13 @@ export interface Settings {
   readonly name: string;
   /** The node's address, for clients, other peers and node ports. */
   readonly hostIP: string;
+  /** `detected` follows the host's address. `external` was given, and has never been one of the host's own. */
+  readonly hostIPSource?: 'detected' | 'given' | 'external' | undefined;
+  /** The interface of a detected address. */
+  readonly hostDevice?: string | undefined;
+  /** Where to look for members that have moved, as `host:port`. Names are resolved at each attempt. */
+  readonly peers?: readonly string[];
+  readonly nodeLabels?: Readonly<Record<string, string>>;
   /** Where other peers connect: `host:port`. */
   readonly listen: string;
   readonly apiHosts: readonly string[];
@@ -46,13 +54,14 @@ export interface Settings {
 /**
  * `member`: the log in this directory is a member's; where it is missing it was lost, and a new cluster in
  * its place would be taken for the old one by those that know this peer. `left`: the peer was taken out.
+ * `given-up`: `shoal recover` went on without it. `refused`: it tried to join, so it must not found a cluster.
  */
-export type Membership = 'none' | 'member' | 'left';
+export type Membership = 'none' | 'member' | 'left' | 'given-up' | 'refused';
 
 export const peerPortDefault = 7_443, apiPortDefault = 6_443;
 
 export function defaultSettings(): Settings {
-  const hostIP = firstAddress();
+  const hostIP = hostAddresses()[0]?.ip ?? '127.0.0.1';
   return {
     name: hostname().toLowerCase(), hostIP, listen: `0.0.0.0:${peerPortDefault}`, apiHosts: ['0.0.0.0'],
     apiPort: apiPortDefault, runtime: 'auto', engine: null, cpuMilli: availableParallelism() * 1000,
@@ -69,7 +78,7 @@ export function readSettings(dir: string): Settings | null {
     return { ...defaultSettings(), ...JSON.parse(readFileSync(path, 'utf8')) as Partial<Settings> };
   } catch (error) {
     throw new Error(`${path} can't be read: ${error instanceof Error ? error.message : String(error)}; `
-      + 'mend it by hand, or remove the file and start with flags again');
+      + 'fix it by hand, or remove the file and start with flags again');
   }
 }
 
@@ -88,16 +97,6 @@ export function writeSettings(dir: string, settings: Settings): void {
 export function defaultDir(): string {
   if (process.getuid?.() === 0) return '/var/lib/shoal';
   return join(process.env['HOME'] ?? '.', '.shoal');
-}
-
-/** The first IPv4 address that others may reach; the loopback address where there is none. */
-function firstAddress(): string {
-  const names = networkInterfaces();
-  for (const name of Object.keys(names).filter((each) => !/^(docker|br-|veth|virbr|cni)/.test(each)).sort()) {
-    const found = names[name]?.find((address) => address.family === 'IPv4' && !address.internal);
-    if (found !== undefined) return found.address;
-  }
-  return '127.0.0.1';
 }
 
 /** Flags of `shoal start`, by the names that kube-apiserver has for them. */

@@ -14,6 +14,8 @@ import type { Core } from '../core/core.ts';
 export const leftReason = 'left the cluster';
 /** Why a peer stops when it finds that `shoal recover` went on without it. */
 export const givenUpReason = 'the cluster was recovered without this peer';
+/** How the reason begins when a peer stops because a cluster refused to admit it. */
+export const refusedPrefix = 'can\'t join: ';
 
 export interface Departures {
   /** The membership in force went from `before` to `next`. */

@@ -8,7 +8,7 @@ import type { Core } from '../core/core.ts';
 import { joinSenderOf, senderOf } from '../core/send.ts';
 import type { MembershipListener, Replication } from '../replication/replication.ts';
 import { createAsking } from './asking.ts';
-import { createDepartures, givenUpReason, leftReason } from './departures.ts';
+import { createDepartures, givenUpReason, leftReason, refusedPrefix } from './departures.ts';
 import { createDirectory } from './directory.ts';
 import type { Directory } from './directory.ts';
 import { createJoining } from './joining.ts';
@@ -81,7 +81,7 @@ export function createMembership(
     },
     // A member that only wanted a current list can still find the others by itself.
     failed: (reason) => core.defer(() => {
-      if (!hooks.isMember()) hooks.stop(`can't join: ${reason}`);
+      if (!hooks.isMember()) hooks.stop(refusedPrefix + reason);
     }),
   });
 

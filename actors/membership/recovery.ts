@@ -26,12 +26,12 @@ export function recoveryOf(
   const reached = voters.filter((voter) => live.includes(voter));
   if (voters.length === 0) return { obstacle: 'this peer knows no voters: it is not caught up' };
   if (isQuorate(members, new Set(live.map(({ id }) => id)))) {
-    return { obstacle: `${list(reached)} can be reached, voters enough to elect a leader: wait for them` };
+    return { obstacle: `${list(reached)} are reachable and can elect a leader; wait for the election` };
   }
   const left = names.length === 0 ? live.map(({ name }) => name) : names;
   const unknown = left.filter((each) => !members.some(({ name }) => name === each));
   if (unknown.length > 0) return { obstacle: `no member is named ${unknown.join(', ')}` };
-  if (!left.includes(self)) return { obstacle: `${self} itself must be among those that are left` };
+  if (!left.includes(self)) return { obstacle: `${self} itself must be one of the survivors` };
   const ahead = live.find(({ applied }) => (applied ?? 0) > lastIndex);
   if (ahead !== undefined) {
     return {

@@ -64,7 +64,7 @@ export function obstacle(
   const others = members.filter(({ id }) => id !== peer);
   const learners = others.filter(({ id, voter }) => !voter && live.has(id));
   if (others.length === 0) {
-    return 'it is the last member; stop it and remove its directory instead';
+    return 'it is the last member; stop it and run `shoal reset` instead';
   }
   if (isQuorate(others, live) || learners.length > 0) return null;
   const lost = others.filter(({ id, voter }) => voter && !live.has(id)).map(({ name }) => name).sort();

@@ -13,7 +13,7 @@ export interface CatchUp {
 }
 
 export interface CatchUpHooks {
-  /** No leader answers, but this peer has run before and has a state of its own. Repeats until one answers. */
+  /** No leader answers, but this peer has run before and has a state of its own. Called at most once. */
   isolated(): void;
   /** The state has applied everything that the leader had committed when it was asked. */
   caughtUp(): void;
@@ -25,12 +25,16 @@ const retryMs = 500;
 
 export function createCatchUp(core: Core, replication: Replication, hooks: CatchUpHooks): CatchUp {
   let awaitedOnDisk: Index | null = null;
+  let wasIsolated = false;
 
   function start(): void {
     replication.reads.read((result) => {
       if (result === 'stale') {
         const hasRun = replication.log.isCaughtUp() && nodeOf(core.state, core.config.name) !== null;
-        if (hasRun && replication.reads.alone()) hooks.isolated();
+        if (!wasIsolated && hasRun && replication.reads.alone()) {
+          wasIsolated = true;
+          hooks.isolated();
+        }
         return core.arm('follow', retryMs, start);
       }
       replication.confirmed();

@@ -58,9 +58,9 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     const { epoch } = hooks.status();
     // The log has the last word: it may have heard of a leader, or not be caught up.
     if (epoch === before) {
-      return failure(409, 'Conflict', 'not recovered: the log of this peer is not fit for it');
+      return failure(409, 'Conflict', 'not recovered: this peer has heard from a leader or never caught up; see `shoal status`');
     }
-    return json({ message: `${core.config.name} goes on as the only voter, in epoch ${epoch}` }, 202);
+    return json({ message: `${core.config.name} is now the only voter, in epoch ${epoch}` }, 202);
   }
 
   return (request, respond) => {

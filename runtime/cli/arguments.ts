@@ -5,7 +5,7 @@
 
 import { InvalidArgumentError as WrongCall } from 'commander';
 import { isIP, isIPv4 } from 'node:net';
-import { nameError } from '../../cluster/objects/names.ts';
+import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
 
 /** The call is wrong, whatever the machine and the cluster are like: exit code 2. */
@@ -31,7 +31,7 @@ function between(text: string, min: number, max: number): number {
 
 /** The certificates, the kubeconfig and the routes of Services know a node by an IPv4 address. */
 export function nodeAddress(text: string): string {
-  if (!isIPv4(text)) throw new WrongCall('It is an IPv4 address.');
+  if (!isIPv4(text) && text !== 'auto') throw new WrongCall('Expected an IPv4 address, or "auto".');
   return text;
 }
 
@@ -62,6 +62,24 @@ export function listenAddress(text: string): string {
 export function address(text: string): string {
   hostOf(text);
   return text;
+}
+
+/** Adds one `--peer`. An empty one clears those that the peer remembers. */
+export function peerAddresses(text: string, before: readonly string[] = []): readonly string[] {
+  return text === '' ? before : [...before, address(text)];
+}
+
+/** Adds a comma-separated list of `key=value`, as kubelet's `--node-labels` takes it. */
+export function nodeLabels(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const pairs = text.split(',').filter((pair) => pair.trim() !== '').map((pair) => {
+    const [key = '', value, ...rest] = pair.split('=').map((part) => part.trim());
+    if (value === undefined || rest.length > 0) throw new WrongCall(`"${pair}" is not of the form key=value.`);
+    const error = labelKeyError(key) ?? labelValueError(value);
+    if (error !== null) throw new WrongCall(`"${pair}" is not a valid label: ${error}`);
+    if (/^(shoal\.dev\/|kubernetes\.io\/(hostname|os|arch)$)/.test(key)) throw new WrongCall(`Shoal sets ${key} itself.`);
+    return [key, value] as const;
+  });
+  return { ...before, ...Object.fromEntries(pairs) };
 }
 
 function hostOf(text: string): string {

@@ -33,6 +33,11 @@ export interface Client {
 }
 
 const timeoutMs = 30_000;
+/** How long a member has to accept the connection before the next one is tried. */
+const failoverMs = 3_000;
+
+/** The request was never sent, so it is safe to send it to another member. */
+class NotConnected extends Error {}
 
 export interface Kubeconfig {
   readonly 'current-context': string;
@@ -44,6 +49,7 @@ export interface Kubeconfig {
     readonly user: { readonly 'client-certificate-data'?: string; readonly 'client-key-data'?: string } }[];
 }
 
+/** Tries the cluster's members in turn, unless `flags` names a context or a server. */
 export function openClient(flags: ClientFlags): Client {
   const path = findKubeconfig(flags);
   const config = readYamlFile(path) as unknown as Kubeconfig;
@@ -53,7 +59,7 @@ export function openClient(flags: ClientFlags): Client {
   const user = config.users.find((each) => each.name === context?.context.user)?.user;
   if (cluster === undefined || user === undefined) throw new Error(`${path} has no context "${wanted}"`);
   if (user['client-certificate-data'] === undefined || cluster['certificate-authority-data'] === undefined) {
-    throw new Error(`${path} is no kubeconfig that Shoal wrote: "${wanted}" has no certificates in it`);
+    throw new Error(`${path} was not written by Shoal: "${wanted}" has no certificates in it`);
   }
   const server = flags.server ?? cluster.server;
   const decode = (text = ''): Buffer => Buffer.from(text, 'base64');
@@ -61,11 +67,31 @@ export function openClient(flags: ClientFlags): Client {
     ca: decode(cluster['certificate-authority-data']),
     cert: decode(user['client-certificate-data']), key: decode(user['client-key-data']),
   };
-  const send = (method: string, path: string, body?: unknown): Promise<Answer> =>
-    exchange(new URL(path, server), method, tls, body);
+  // A merged kubeconfig also has contexts for other clusters.
+  const others = config.contexts.flatMap(({ name, context: { cluster: clusterName } }) => {
+    const other = config.clusters.find((each) => each.name === clusterName)?.cluster;
+    const isSameCluster = other?.['certificate-authority-data'] === cluster['certificate-authority-data'];
+    return other !== undefined && name !== wanted && isSameCluster ? [{ name, server: other.server }] : [];
+  });
+  const isPinned = flags.context !== undefined || flags.server !== undefined;
+  let servers = new Set([server, ...isPinned ? [] : others.map((other) => other.server)]);
+  async function send(method: string, path: string, body?: unknown): Promise<Answer> {
+    const failures: string[] = [];
+    for (const candidate of servers) {
+      try {
+        const answer = await exchange(new URL(path, candidate), method, tls, body, servers.size > 1 ? failoverMs : timeoutMs);
+        servers = new Set([candidate, ...servers]);
+        return answer;
+      } catch (error) {
+        if (!(error instanceof NotConnected)) throw error;
+        failures.push(error.message);
+      }
+    }
+    throw new Error(`no peer answers: ${failures.join('; ')}`);
+  }
   return {
     server, send,
-    contexts: [wanted, ...config.contexts.map(({ name }) => name).filter((name) => name !== wanted)],
+    contexts: [wanted, ...others.map(({ name }) => name)],
     async json<T>(method: string, path: string, body?: unknown): Promise<T> {
       const { status, body: text } = await send(method, path, body);
       const value = JSON.parse(text) as T & { message?: string };
@@ -79,7 +105,7 @@ export function openClient(flags: ClientFlags): Client {
 }
 
 function exchange(
-  url: URL, method: string, tls: { ca: Buffer; cert: Buffer; key: Buffer }, body: unknown,
+  url: URL, method: string, tls: { ca: Buffer; cert: Buffer; key: Buffer }, body: unknown, connectMs: number,
 ): Promise<Answer> {
   return new Promise((done, fail) => {
     const text = body === undefined ? null : JSON.stringify(body);
@@ -95,8 +121,15 @@ function exchange(
       }));
       response.on('error', fail);
     });
-    outgoing.on('timeout', () => outgoing.destroy(new Error(`${url.host} does not answer`)));
-    outgoing.on('error', (error) => fail(new Error(`${url.host}: ${error.message}`)));
+    let isConnected = false;
+    const giveUp = (): void => void outgoing.destroy(new Error('timed out'));
+    const timer = setTimeout(giveUp, connectMs).unref();
+    outgoing.on('socket', (socket) => socket.once('secureConnect', () => {
+      isConnected = true;
+      clearTimeout(timer);
+    }));
+    outgoing.on('timeout', giveUp);
+    outgoing.on('error', ({ message }) => fail(new (isConnected ? Error : NotConnected)(`${url.host}: ${message}`)));
     outgoing.end(text ?? undefined);
   });
 }

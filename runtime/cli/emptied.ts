@@ -7,6 +7,6 @@ import { eraseIdentity, eraseSecrets } from './erase.ts';
 /** What it held of the cluster that it left is of no use in any other, nor in that one. */
 export function emptied(dir: string, settings: Settings): Settings {
   eraseSecrets(dir);
-  if (settings.membership === 'left') eraseIdentity(dir);
+  if (settings.membership === 'left' || settings.membership === 'given-up') eraseIdentity(dir);
   return { ...settings, membership: 'none' };
 }

@@ -11,7 +11,8 @@ import { openCredentials } from './credentials.ts';
 export async function leave(
   name: string | undefined, flags: ClientFlags & { readonly yes?: boolean },
 ): Promise<void> {
-  const client = openClient(flags);
+  // Without a name the peer that answers leaves, so the request must not fail over to another.
+  const client = openClient(name === undefined ? { ...flags, server: openClient(flags).server } : flags);
   const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
   const member = status.members.find((each) => each.name === wanted);
   const { certificate, managed, path } = openCredentials(flags);

@@ -7,7 +7,8 @@ import { Command, Option } from 'commander';
 import { version } from '../version.ts';
 import { defaultDir } from '../settings.ts';
 import {
-  address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, number, peers, port, tlsSans, WrongCall,
+  address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
+  peers, port, tlsSans, WrongCall,
 } from './arguments.ts';
 import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
 import { addCompletion } from './completion.ts';
@@ -16,6 +17,7 @@ import { leave } from './leave.ts';
 import { recover } from './recover.ts';
 import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './network-flags.ts';
+import type { ResetFlags } from './reset.ts';
 import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
@@ -43,7 +45,9 @@ function peerFlags(command: Command): Command {
   const common = command
     .option('--dir <dir>', 'where the peer lives', defaultDir())
     .option('--name <name>', 'the node\'s name (default: this machine\'s)')
-    .option('--node-ip <ip>', 'the address that others know this node by (default: its first)', nodeAddress)
+    .option('--node-ip <ip>', 'the address at which other machines reach this node (default: auto)', nodeAddress)
+    .option('--node-labels <key=value,...>', 'labels for the node, such as topology.kubernetes.io/zone=a', nodeLabels)
+    .option('--peer <host:port>', 'where to find a member whose address has changed; repeatable', peerAddresses)
     .option('--listen <host:port>', 'where other peers connect (default: 0.0.0.0:7443)', listenAddress)
     .option('--api-host <host...>', 'where the Kubernetes API listens (default: 0.0.0.0)', apiHosts)
     .option('--api-port <port>', 'its port (default: 6443)', port)
@@ -123,6 +127,12 @@ clientFlags(program.command('recover').description(
   .option('--through <name>', 'the peer whose log counts (default: the one whose log is the longest)')
   .option('-y, --yes', 'do not ask'))
   .action(recover);
+
+program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine')
+  .option('--dir <dir>', 'the peer\'s data directory', defaultDir())
+  .option('--delete-volumes', 'also delete its persistent volumes')
+  .option('-y, --yes', 'do not ask for confirmation')
+  .action(async (flags: ResetFlags) => (await import('./reset.ts')).reset(flags));
 
 program.command('dev').description('a cluster of several peers on this machine')
   .option('--peers <n>', 'how many (default: as many as live in --dir, at least 3)', peers)

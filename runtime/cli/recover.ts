@@ -21,7 +21,7 @@ const leadsWithinMs = 30_000, lookEveryMs = 250;
 export async function recover(flags: RecoverFlags): Promise<void> {
   const survivors = await ask(flags);
   const [first] = survivors;
-  if (first === undefined) throw new Error('no peer answers');
+  if (first === undefined) throw new Error('no peer answers; start the surviving peers with `shoal start` first');
   const led = survivors.find(({ status }) => status.leader !== null);
   if (led !== undefined) {
     const { leader, members } = led.status, name = members.find(({ id }) => id === leader)?.name ?? leader;
@@ -43,7 +43,7 @@ export async function recover(flags: RecoverFlags): Promise<void> {
 async function ask(flags: RecoverFlags): Promise<Survivor[]> {
   const { contexts } = openClient(flags), found = new Map<string, Survivor>();
   const clients = contexts.map((context) => openClient({ ...flags, context }));
-  for (const client of clients) await look(client, found);
+  await Promise.all(clients.map((client) => look(client, found)));
   const [first] = found.values();
   const { items } = first === undefined ? { items: [] }
     : await first.client.json<{ items: Node[] }>('GET', '/api/v1/nodes?resourceVersion=0');
@@ -51,7 +51,8 @@ async function ask(flags: RecoverFlags): Promise<Survivor[]> {
     const host = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
     const port = metadata.annotations?.['shoal.dev/api-port'];
     if (found.has(metadata.name) || host === undefined || port === undefined) continue;
-    await look(openClient({ ...flags, server: `https://${host}:${port}` }), found);
+    const server = `https://${host}:${port}`;
+    if (!clients.some((client) => client.server === server)) await look(openClient({ ...flags, server }), found);
   }
   return [...found.values()].sort((a, b) => (a.status.name < b.status.name ? -1 : 1));
 }
@@ -80,15 +81,16 @@ function page(survivors: readonly Survivor[], chosen: Survivor, best: Survivor):
   const gone = chosen.status.members.map(({ name }) => name).filter((name) => !names.has(name)).sort();
   const lines = [
     table(['NAME', 'TERM', 'LAST ENTRY', 'APPLIED', 'HEARD A LEADER'], rows), '',
-    `The cluster goes on from the log of ${chosen.status.name}, with ${[...names].join(', ')}.`,
-    `What only ${gone.join(', ') || 'nobody'} held is lost: writes that were acknowledged after `
-      + `entry ${chosen.status.lastIndex}, if there were any.`,
-    `${gone.join(', ') || 'Nobody'} can come back only as a new member, emptied, with a token. If they are `
-      + 'alive and see each other, there will be two clusters: stop them first.',
+    `The cluster will continue from the log of ${chosen.status.name}, with ${[...names].join(', ')}.`,
+    ...gone.length === 0 ? [] : [
+      `Writes that only ${gone.join(', ')} held will be lost: those after entry ${chosen.status.lastIndex}.`,
+      `Make sure that these are stopped: ${gone.join(', ')}. Otherwise they may run as a second cluster until they `
+        + 'reach this one. To bring one back, run `shoal join` on it with a new token.',
+    ],
   ];
   if (chosen === best) return lines.join('\n');
   const warning =
-    `The log of ${best.status.name} is longer: through ${chosen.status.name}, what it lacks is lost.`;
+    `The log of ${best.status.name} is longer. Recovering through ${chosen.status.name} loses the extra entries.`;
   return [...lines, pc.red(warning)].join('\n');
 }
 
@@ -98,5 +100,5 @@ async function untilItLeads({ client, status: { id, name } }: Survivor): Promise
     if (leader === id) return console.log(pc.green(`${name} leads in term ${term}; the others follow.`));
     await sleep(lookEveryMs);
   }
-  throw new Error(`${name} does not lead within ${leadsWithinMs / 1_000} s; see its log`);
+  throw new Error(`${name} did not become the leader within ${leadsWithinMs / 1_000} s; see its log`);
 }

@@ -4,12 +4,15 @@
 import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
-import { leftReason } from '../../actors/membership/departures.ts';
+import Dockerode from 'dockerode';
+import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { parseToken } from '../../cluster/join.ts';
+import { labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { maxSizeMBDefault } from '../audit.ts';
 import { startPeer } from '../main.ts';
 import { defaultSettings, readSettings } from '../settings.ts';
 import type { AuditSettings, RuntimeChoice, Settings } from '../settings.ts';
+import { reportAbandoned } from './abandoned.ts';
 import { WrongCall } from './arguments.ts';
 import { emptied } from './emptied.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
@@ -17,6 +20,8 @@ import { isOwnAddress, mustBeFree } from './free-port.ts';
 import { policySetting } from '../scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
+import { refuseApiPort, wasGivenUp } from './join-checks.ts';
+import { chooseAddress, watchAddress } from './node-address.ts';
 import { runningPeer } from './pid.ts';
 import { removePods } from './remove-pods.ts';
 
@@ -24,6 +29,8 @@ export interface StartFlags extends NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
+  readonly nodeLabels?: Readonly<Record<string, string>>;
+  readonly peer?: readonly string[];
   readonly listen?: string;
   readonly apiHost?: string[];
   readonly apiPort?: number;
@@ -43,26 +50,44 @@ export interface StartFlags extends NetworkFlags {
 
 export async function start(given: StartFlags): Promise<void> {
   const flags = { ...given, dir: resolvePath(given.dir) };
-  await run(flags, merged(flags, null));
+  if (flags.peer?.[0] !== undefined && readSettings(flags.dir) === null) {
+    throw new WrongCall(`--peer reconnects a member, and there is none in ${flags.dir}; use \`shoal join\` to become one`);
+  }
+  await run(flags, await merged(flags, null));
 }
 
 export async function join(address: string, given: StartFlags & { readonly token: string }): Promise<void> {
   const flags = { ...given, dir: resolvePath(given.dir) };
   if (parseToken(flags.token) === null) {
     throw new WrongCall(
-      'not a token: six characters, a dot, sixteen characters, as `shoal token create` prints');
+      'not a token: expected the form abcdef.0123456789abcdef; get one with `shoal token create` on a member');
   }
   refuseTwice(flags.dir);
-  const settings = merged(flags, { address, token: flags.token });
-  return run(flags, settings.membership === 'left' ? emptied(flags.dir, settings) : settings);
+  const settings = await merged(flags, { address, token: flags.token });
+  await refuseApiPort(address);
+  const isGivenUp = settings.membership === 'member' && await wasGivenUp(flags.dir, settings, address);
+  const membership = isGivenUp ? 'given-up' : settings.membership;
+  if (membership === 'none' || membership === 'member') return run(flags, settings);
+  if (membership === 'given-up') {
+    console.log(`${settings.name}: ${givenUpReason}; erasing its old state to join as a new member`);
+    await removePods(flags.dir, console.log);
+  }
+  return run(flags, emptied(flags.dir, { ...settings, membership }));
 }
 
 /** Defaults, then what the directory keeps, then flags. */
-function merged(flags: StartFlags, through: Settings['join']): Settings {
-  const known = readSettings(flags.dir) ?? defaultSettings();
+async function merged(flags: StartFlags, through: Settings['join']): Promise<Settings> {
+  const stored = readSettings(flags.dir), known = stored ?? defaultSettings();
+  // An earlier attempt to join may have detected the address that leads somewhere else.
+  const detectsAgain = through !== null && known.hostIPSource === 'detected';
+  const address = await chooseAddress(detectsAgain ? null : stored, {
+    given: flags.nodeIp, listen: flags.listen ?? known.listen, member: through?.address ?? flags.peer?.[0],
+  });
   const settings: Settings = {
     name: flags.name ?? known.name,
-    hostIP: flags.nodeIp ?? known.hostIP,
+    ...address,
+    peers: flags.peer ?? (through === null ? known.peers ?? [] : [through.address]),
+    nodeLabels: flags.nodeLabels ?? known.nodeLabels ?? {},
     listen: flags.listen ?? known.listen,
     apiHosts: flags.apiHost ?? known.apiHosts,
     apiPort: flags.apiPort ?? known.apiPort,
@@ -81,11 +106,12 @@ function merged(flags: StartFlags, through: Settings['join']): Settings {
     audit: auditOf(flags, known.audit),
   };
   if (known.membership === 'member' && settings.name !== known.name) {
-    throw new Error(`the cluster knows this peer as "${known.name}"; a member keeps its name`);
+    throw new Error(`the cluster knows this peer as "${known.name}"; to rename it, run \`shoal leave\` and join again`);
   }
-  if (!/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/.test(settings.name)) {
-    throw new WrongCall(`"${
-      settings.name}" can't be a node's name: lower-case letters, digits, '-' and '.' only; use --name`);
+  // The name is also the value of a label. Members that an older release admitted keep theirs.
+  if (known.membership !== 'member' && (nameError(settings.name, 'subdomain') ?? labelValueError(settings.name)) !== null) {
+    throw new WrongCall(`"${settings.name}" can't be a node's name: it must be a lower-case DNS name of at most `
+      + '63 characters; choose one with --name');
   }
   return settings;
 }
@@ -126,10 +152,15 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
     await mustBeFree(`${host}:${settings.apiPort}`, 'the API', '--api-port or --api-host');
   }
   if (!await isOwnAddress(settings.hostIP)) {
-    log(`warning: ${settings.hostIP} is no address of this machine; if others can't reach it there, `
+    log(`warning: ${settings.hostIP} is not an address of this machine; if others can't reach it there, `
       + 'choose another with --node-ip');
   }
-  const running = await startPeer(flags.dir, settings, log);
+  const address = watchAddress(settings);
+  const running = await startPeer(flags.dir, settings, log, address.problem);
+  if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
+    // An engine that is down has been reported already.
+    reportAbandoned(new Dockerode(), running.id, log).catch(() => undefined);
+  }
   log(`peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
   const unserved = running.serving.then(() => {
@@ -137,14 +168,18 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
     return forever;
   }, (error: unknown) => `the API can't be served: ${
     error instanceof Error ? error.message : String(error)}`);
-  const why = await Promise.race([running.ended, unserved, signalled(), ...parent ? [orphaned()] : []]);
-  if (why !== null) log(why);
+  const moved = address.changed.then(() => movedReason);
+  const why = await Promise.race([running.ended, unserved, moved, signalled(), ...parent ? [orphaned()] : []]);
+  // A peer that stopped by itself has said why.
+  if (why !== null && running.peer.phase() !== 'stopped') log(why);
   await running.close();
   // A peer that has left, or that nobody looks after any more, leaves nothing behind.
   if (why === leftReason) await cleanUpAfterLeaving(flags.dir, log);
-  if (why === orphan) await removePods(flags.dir, log);
-  log(why === null ? 'stopped; its pods go on, and it finds them when it starts again' : 'stopped');
-  process.exitCode = why === null || why === leftReason ? 0 : 1;
+  if (why === orphan || why === givenUpReason) await removePods(flags.dir, log);
+  if (why === givenUpReason) log('its log is kept until you run `shoal join` with a new token, or `shoal reset`');
+  if (why === movedReason) restart(flags.dir);
+  log(why === null ? 'stopped; its pods keep running, and `shoal start` picks them up again' : 'stopped');
+  process.exitCode = why === null || why === leftReason || why === givenUpReason ? 0 : 1;
   // Libraries may hold sockets that nobody waits for any more.
   process.exit();
 }
@@ -156,8 +191,15 @@ async function cleanUpAfterLeaving(dir: string, log: (line: string) => void): Pr
   if (await removePods(dir, log)) eraseIdentity(dir);
 }
 
+/** Replaces this process with a fresh peer under the same pid, so that everything picks up the new address. */
+function restart(dir: string): void {
+  const { execPath, execArgv, argv, env } = process;
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1, 2), 'start', '--dir', dir], env);
+}
+
+const movedReason = 'this machine has a new address; restarting to use it';
 const forever = new Promise<never>(() => undefined);
-const orphan = 'whoever started this peer is gone';
+const orphan = 'the process that started this peer has exited';
 
 /** Resolves when the process that started this one, and talks to it, ends. */
 function orphaned(): Promise<string> {

@@ -7,24 +7,9 @@ import { openClient } from './client.ts';
 import type { ClientFlags } from './client.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
-  const found = await ask(flags);
+  const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
   console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
   if (flags.output === 'text') for (const warning of await certificateWarnings(flags)) console.log(pc.yellow(warning));
-}
-
-/** Asks the current peer, then the others of the kubeconfig: any peer can tell. */
-async function ask(flags: ClientFlags): Promise<PeerStatus> {
-  const first = openClient(flags);
-  const names = flags.context === undefined ? first.contexts : [flags.context];
-  const failures: string[] = [];
-  for (const context of names) {
-    try {
-      return await openClient({ ...flags, context }).json<PeerStatus>('GET', '/shoal/v1/status');
-    } catch (error) {
-      failures.push(error instanceof Error ? error.message : String(error));
-    }
-  }
-  throw new Error(`no peer answers: ${failures.join('; ')}`);
 }
 
 /** For people: members by name, columns as wide as their longest cell. */
@@ -39,11 +24,17 @@ function page(found: PeerStatus): string {
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     verdict(found),
+    // A peer of an older release reports no problems.
+    ...(found.problems ?? []).map(({ message }) => pc.yellow(`- ${message}`)),
   ].join('\n');
 }
 
 function verdict(found: PeerStatus): string {
-  if (!found.quorum) return pc.red('No quorum: writes are refused until enough voters are back.');
+  if (!found.quorum) {
+    return pc.red('No quorum: writes are refused until enough voters are back.\n')
+      + 'If their addresses have changed, restart with `shoal start --peer HOST:PORT`. '
+      + 'If they are lost for good, run `shoal recover`.';
+  }
   const { survives } = found;
   const text = survives === 0 ? 'The loss of one more voter would stop writes.'
     : `The cluster survives ${survives} more failure${survives === 1 ? '' : 's'} at once.`;

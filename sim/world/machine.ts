@@ -266,7 +266,7 @@ function follow(world: MachineWorld, machine: Machine, life: Life, event: Lifecy
   // What it does when it is dead already, it does not do.
   if (machine.fuse.blown) return;
   switch (event.type) {
-    case 'joining': case 'durable': return;
+    case 'joining': case 'durable': case 'isolated': return;
     case 'caught-up':
       machine.blank = false;
       return;

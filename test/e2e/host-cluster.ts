@@ -83,7 +83,7 @@ export function printLogs(peers: readonly HostPeer[]): void {
   for (const peer of peers) console.log(`\n── ${peer.name} ──\n${peer.log().slice(-3_000)}`);
 }
 
-function peerOn(host: Host): HostPeer {
+export function peerOn(host: Host): HostPeer {
   const home = join(host.dir, 'shoal'), logFile = join(host.dir, 'shoal.log'), kubeconfig = join(home, 'kubeconfig');
   const kubectl = ['kubectl', '--kubeconfig', kubeconfig, '--cache-dir', join(host.dir, 'kubectl')];
   const log = (): string => (existsSync(logFile) ? readFileSync(logFile, 'utf8') : '');

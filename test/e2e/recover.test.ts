@@ -30,7 +30,7 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
   assert.is(unsure.code, 2);
   assert.match(unsure.stderr, /nothing was changed: say --yes/);
   const lost = cluster.peers.filter((peer) => peer !== last).map(({ name }) => name).sort().join(', ');
-  assert.ok(unsure.stdout.includes(`What only ${lost} held is lost`), unsure.stdout);
+  assert.ok(unsure.stdout.includes(`Writes that only ${lost} held will be lost`), unsure.stdout);
   const started = performance.now();
   // Gossip takes a few seconds to find the dead dead: until then the peer itself refuses.
   const done = await until('recovered', async () => {

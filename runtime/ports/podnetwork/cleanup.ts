@@ -31,6 +31,12 @@ export function markRunning(table: string): () => void {
   return () => void server.close();
 }
 
+/** Whether the table's peer neither runs nor belongs to `shoal dev`. The table need not exist. */
+export async function isAbandoned(table: string): Promise<boolean> {
+  if (readFileSync('/proc/net/unix', 'utf8').includes(`@${table}`)) return false;
+  return await attempt('nft', ['list', 'chain', 'ip', table, 'guard-loopback']) === null;
+}
+
 /**
  * Removes the networks of earlier peers on this host, such as one whose directory was wiped. Their rules would
  * capture this peer's node ports and cluster IPs. Running peers and those of `shoal dev` are left alone.
@@ -38,8 +44,7 @@ export function markRunning(table: string): () => void {
 export async function removeAbandoned(own: string, log: (line: string) => void): Promise<void> {
   const tables = (await attempt('nft', ['list', 'tables', 'ip']))?.match(tablePattern) ?? [];
   for (const table of tables) {
-    if (table === own || readFileSync('/proc/net/unix', 'utf8').includes(`@${table}`)) continue;
-    if (await attempt('nft', ['list', 'chain', 'ip', table, 'guard-loopback']) !== null) continue;
+    if (table === own || !await isAbandoned(table)) continue;
     await removeNetwork(table);
     log(`removed the pod network of an earlier peer on this host (${table})`);
   }
