@@ -2,12 +2,13 @@
 // prints what fails whole and what passes in a line, and ends with `N passed, N failed, N skipped`.
 //
 //     node test/run.ts [--only WORD] [--skip WORD]     WORD: a part of the file's path
+//     node test/run.ts --quick                         the structure and most unit tests, in about a minute
 //     node test/run.ts --rewrite                       redraws the transcripts: only the files that hold some
 
-import { spawn } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { compileCacheDir } from '../runtime/compile-cache.ts';
+import { availableParallelism } from 'node:os';
+import { placeFor } from './isolation.ts';
 
 interface Result { passed: number; failed: number; skipped: number; output: string; seconds: number }
 /** `why`: of each file that failed. */
@@ -23,6 +24,9 @@ const patient = [
   'streams-process', 'tokens', 'webhooks',
 ].map((name) => `${alone}${name}.test.ts`);
 
+const isQuick = (file: string): boolean =>
+  /^test\/(tidy|unit\/)/.test(file) && !/random|fuzz|process-runtime|command-line/.test(file);
+
 const argument = (name: string): string | undefined => {
   const at = process.argv.indexOf(name);
   return at < 0 ? undefined : process.argv[at + 1];
@@ -34,6 +38,7 @@ async function main(): Promise<void> {
   if (rewrite) process.env['REWRITE'] = '1';
   const files = globSync('test/**/*.test.ts').sort()
     .filter((file) => !rewrite || /\b(t|laterT)ranscripts\(/.test(readFileSync(file, 'utf8')))
+    .filter((file) => !process.argv.includes('--quick') || isQuick(file))
     .filter((file) => only === undefined || file.includes(only))
     .filter((file) => skip === undefined || !file.includes(skip));
   const total: Total = { passed: 0, failed: 0, skipped: 0, why: [] };
@@ -52,7 +57,8 @@ async function runAll(files: string[], width: number, total: Total): Promise<voi
   const queue = [...files];
   const worker = async (_: unknown, slot: number): Promise<void> => {
     for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
-      const result = await runFile(file, slot);
+      const place = await placeFor(file, readFileSync(file, 'utf8'));
+      const result = await runFile(file, slot, place).finally(place.close);
       total.passed += result.passed;
       total.failed += result.failed;
       total.skipped += result.skipped;
@@ -80,12 +86,11 @@ function report(file: string, result: Result): void {
 }
 
 /** `slot`: no other file that runs meanwhile has it. */
-function runFile(file: string, slot: number): Promise<Result> {
+function runFile(file: string, slot: number, place): Promise<Result> {
   return new Promise((done) => {
     const started = performance.now();
-    const env = { ...process.env, NODE_COMPILE_CACHE: compileCacheDir(), SHOAL_TEST_SLOT: String(slot) };
-    const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', file],
-      { stdio: ['ignore', 'pipe', 'pipe'], env });
+    const env = [`NODE_COMPILE_CACHE=${compileCacheDir()}`, `SHOAL_TEST_SLOT=${slot}`];
+    const child = place.spawn(['env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', file]);
     let output = '';
     const take = (data: Buffer): void => { output += data.toString(); };
     child.stdout.on('data', take);
