@@ -45,6 +45,8 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
   const ran = new Map<string, string>();
   /** Containers that have ended well at some time. */
   const succeeded = new Set<string>();
+  /** A sidecar only has to have started. */
+  const everStarted = new Set<string>();
   /** By container: when it was started lately, oldest first. */
   const starts = new Map<string, { readonly machine: string; readonly atMs: number[] }>();
 
@@ -55,8 +57,10 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
     const { initContainers = [], containers = [] } = object?.spec ?? {};
     const turn = initContainers.findIndex((each) => each.name === name);
     if (turn < 0 && !containers.some((each) => each.name === name)) return;
-    const early = initContainers.slice(0, turn < 0 ? initContainers.length : turn)
-      .find((each) => live.has(`${uid}/${each.name}`) || !succeeded.has(`${uid}/${each.name}`));
+    const early = initContainers.slice(0, turn < 0 ? initContainers.length : turn).find((each) => {
+      const key = `${uid}/${each.name}`;
+      return each.restartPolicy === 'Always' ? !everStarted.has(key) : live.has(key) || !succeeded.has(key);
+    });
     if (early === undefined) return;
     report('init-first', `${id} starts on ${machine} before init container ${early.name} has done its work`);
   }
@@ -101,7 +105,11 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
       if (object !== null && isOver(object) && !resumed.get(`${machine}/${id}`)?.has(pod.uid)) {
         report('over-is-final', `${id} starts on ${machine}, and its pod is over: ${object.status?.phase}`);
       }
-      if (earlier !== undefined && object?.spec.restartPolicy === 'Never') {
+      // Sidecars always restart, and init containers run again in a new sandbox.
+      const init = object?.spec.initContainers?.find((each) => each.name === name);
+      const mayRepeat = init !== undefined && (init.restartPolicy === 'Always' || succeeded.has(key));
+      everStarted.add(key);
+      if (earlier !== undefined && object?.spec.restartPolicy === 'Never' && !mayRepeat) {
         report('never-restarted',
           `${id} starts on ${machine} after ${earlier} ended, and its policy is Never`);
       }

@@ -61,7 +61,7 @@ export function createEndingsOracle(
     const { deletionGracePeriodSeconds: seconds = own ?? Infinity } = stored?.metadata ?? {};
     // It was shortened just now; or this machine has not heard of it, and ends the container for a reason of
     // its own.
-    if (graceMs >= seconds * 1_000 * keptPart) return;
+    if (graceMs + preStopMs(stored, name) >= seconds * 1_000 * keptPart) return;
     report('grace-is-given', `${machine} gives ${id}, container ${name} of ${pod.namespace}/${pod.name}, `
       + `${Math.round(graceMs)} ms to end, and it may run for ${Math.round(untilMs - nowMs())} ms more`);
   }
@@ -86,4 +86,12 @@ export function createEndingsOracle(
       }
     },
   };
+}
+
+/** The part of the grace period that a simulated container's preStop hook uses up. */
+function preStopMs(pod: Pod | null, name: string): number {
+  const containers = [...pod?.spec.initContainers ?? [], ...pod?.spec.containers ?? []];
+  const hook = containers.find((container) => container.name === name)?.lifecycle?.preStop;
+  const [program, seconds] = hook?.exec?.command ?? [];
+  return (hook?.sleep?.seconds ?? (program === 'sleep' ? Number(seconds) : 0)) * 1_000;
 }

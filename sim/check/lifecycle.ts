@@ -16,8 +16,11 @@ import { createKeptOracle } from './kept.ts';
 import type { Report } from './oracle.ts';
 import { createReportsOracle } from './reports.ts';
 import { createTurnsOracle } from './turns.ts';
+import { createProbesOracle } from './probes.ts';
+import type { ProbesOracle } from './probes.ts';
 
 export interface LifecycleOracle {
+  readonly probed: ProbesOracle['probed'];
   /** What truly happened to a container; `ip`: the address of its sandbox, where it starts. */
   happened(what: Observed, container: ContainerFact, ip: string): void;
   /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
@@ -34,19 +37,24 @@ export function createLifecycleOracle(
   const environment = createEnvironmentOracle(report), turns = createTurnsOracle(report, history);
   const departures = createDeparturesOracle(report, containers, nameOf, history);
   const generations = createGenerationsOracle(report, history);
+  const probes = createProbesOracle(report);
   return {
+    probed: probes.probed,
     happened(what, container, ip) {
       reports.happened(what, container, ip);
+      probes.happened(what, container);
       kept.happened(what, container);
     },
     applied(state, command, seen, changes) {
       if (seen === null) reports.applied(changes);
       else kept.applied(state, changes);
+      if (seen === null) probes.applied(changes);
       departures.applied(command, seen, changes);
       generations.applied(state, changes, seen !== null);
       turns.applied(seen, changes);
     },
     called(machine, call, state) {
+      probes.called(call, state);
       kept.called(machine, call, state);
       environment.called(machine, call, state);
     },

@@ -52,6 +52,8 @@ export const oracles = {
   'one-live-container': 'a container of a pod lives once',
   'never-restarted': 'what should run once is not started again',
   'init-first': 'containers start after the init containers before them have succeeded',
+  'ready-after-probes': 'a container is reported as started or ready only after its hook and probes succeeded',
+  'stops-in-order': 'SIGTERM follows the preStop hook, and sidecars stop after the app containers',
   'backs-off': 'a container that ends again and again is started less and less often',
   'ends-as-told': 'a pod ends as its restart policy and its containers have it',
   'grace-is-given': 'no container of a deleted pod has less time to end than the pod was given',

@@ -4,7 +4,7 @@ export const userNames: readonly string[] = [
   'deployer-1', 'deployer-2', 'deployer-3', 'jobber-1', 'jobber-2', 'batcher', 'registrar-1', 'registrar-2',
   'registrar-3', 'tenant-1', 'reader-1', 'crowd', 'blunderer', 'notable', 'family', 'evictor', 'rival',
   'balancer', 'lodger', 'operator', 'releaser', 'bookkeeper', 'guest', 'hasty', 'historian', 'replacer',
-  'ticker', 'importer', 'watcher-1', 'watcher-2', 'watcher-3', 'watcher-4',
+  'ticker', 'importer', 'prober', 'watcher-1', 'watcher-2', 'watcher-3', 'watcher-4',
   'resolver',
   'placer',
 ];

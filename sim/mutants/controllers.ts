@@ -239,6 +239,24 @@ const kubelet: readonly Mutant[] = [
     draw: { classes: ['crash', 'links'], chaosOnly: true },
   },
   {
+    name: 'ready-before-probe', area: 'controllers', oracle: 'ready-after-probes',
+    what: 'a container is ready until its readiness probe fails',
+    edits: [{
+      file: 'actors/agents/pod/container-machine.ts', find: "initial: 'unready',",
+      replace: "initial: 'ready',",
+    }],
+    draw: { classes: ['crash', 'links'], chaosOnly: true },
+  },
+  {
+    name: 'sidecar-stops-early', area: 'controllers', oracle: 'stops-in-order',
+    what: 'sidecars are stopped together with the containers that need them',
+    edits: [{
+      file: 'actors/agents/pod/container-order.ts', find: 'order.waitsForTurn && isSidecar(pod, container);',
+      replace: 'false;',
+    }],
+    draw: { classes: ['crash', 'links'], chaosOnly: true },
+  },
+  {
     name: 'no-back-off', area: 'controllers', oracle: 'backs-off',
     what: 'a container that ends at once is started at once, for ever',
     edits: [{

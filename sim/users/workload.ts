@@ -31,6 +31,7 @@ import { userNames } from '../faults/users.ts';
 import { startNotable } from './notable.ts';
 import { startOperator } from './operator.ts';
 import { startPlacer } from './placer.ts';
+import { startProber } from './prober.ts';
 import { startReader } from './reader.ts';
 import { startRegistrar } from './registrar.ts';
 import { startReleaser } from './releaser.ts';
@@ -121,6 +122,7 @@ export function startUsers(world: World): readonly string[] {
     ...during, through: () => (client.random.chance(1, 2) ? leaderOf(world)?.number : null)
       ?? client.random.between(1, plan.peers),
   }));
+  user('prober', (client) => startProber(client, during));
   user('family', (client) => startFamily(client, { name: 'family', ...during }));
   user('lodger', (client) => startLodger(client, { name: 'lodging', ...during }));
   user('bookkeeper', (client) =>

@@ -225,7 +225,13 @@ export function boot(world: MachineWorld, machine: Machine): void {
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
     once: world.once,
     probes: {
-      run: (op, request) => machine.host.probe(request, (event) => deliver({ type: 'host', port: 'probes', op, event })),
+      run(op, request) {
+        world.checker().lifecycle.probed(request, null);
+        machine.host.probe(request, (event) => {
+          world.checker().lifecycle.probed(request, event);
+          deliver({ type: 'host', port: 'probes', op, event });
+        });
+      },
     },
   };
   const life = {

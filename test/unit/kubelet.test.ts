@@ -100,10 +100,15 @@ function addPod(world: KubeletWorld, random: Random, life: Life): void {
   const name = `pod-${life.pods}`, image = `app:${random.below(3)}`;
   const deaf = random.below(3) === 0 ? [{ name: 'SIM_IGNORE_TERM', value: '1' }] : [];
   const env = [{ name: 'SIM_EXIT_AFTER_MS', value: String(random.below(2_000)) }];
+  const hook = { exec: { command: ['sleep', String(random.below(4))] } };
+  const probe = { tcpSocket: { port: 80 }, periodSeconds: 30 };
+  const handlers = () => random.below(2) === 0 ? {}
+    : { lifecycle: { postStart: hook, preStop: hook }, startupProbe: probe, readinessProbe: probe };
+  const inits = [{ name: 'sidecar', image, restartPolicy: 'Always', ...handlers() }, { name: 'init', image, env }];
   const spec = {
     nodeName: 'n1', terminationGracePeriodSeconds: 20,
-    ...(random.below(2) === 0 ? {} : { initContainers: [{ name: 'init', image, env }] }),
-    containers: [{ name: 'a', image, env: deaf }, ...random.below(2) === 0 ? [] : [{ name: 'b', image }]],
+    initContainers: inits.filter(() => random.below(2) === 0),
+    containers: [{ name: 'a', image, env: deaf, ...handlers() }, ...random.below(2) === 0 ? [] : [{ name: 'b', image }]],
   };
   const metadata = { name, namespace: 'default' };
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec, status: { phase: 'Pending' } };
@@ -143,7 +148,8 @@ function heal(world: KubeletWorld, life: Life): void {
 function settled(world: KubeletWorld, seed: number): void {
   const pods = podsOnNode(world.state, 'n1');
   const wanted = pods.flatMap(({ metadata, spec }) =>
-    spec.containers.map(({ name }) => `${metadata.uid}/${name}`));
+    [...spec.initContainers.filter(({ restartPolicy }) => restartPolicy), ...spec.containers]
+      .map(({ name }) => `${metadata.uid}/${name}`));
   const { sandboxes, containers } = world.host.inspect();
   const running = containers.filter(({ state }) => state === 'running');
   const found = running.map(({ pod, name }) => `${pod.uid}/${name}`);
