@@ -1,10 +1,12 @@
 // Limits of the scheduler's search and caches.
 
 export const schedulerLimits = {
-  /** Feasible nodes compared for one pod by default, so that a placement costs no more in a larger cluster. */
-  scoredNodesDefault: 1_000,
+  /** Up to this many nodes, all are compared for each pod. A larger cluster is sampled, to keep placements cheap. */
+  fullSearchNodesMax: 1_000,
   /** Feasible nodes compared however low `percentageOfNodesToScore` is, as in Kubernetes. */
   scoredNodesMin: 100,
+  /** Consecutive pods that search the same sample of nodes, which keeps those nodes in the CPU's cache. */
+  podsPerSample: 32,
   /** Cached counts of topology domains: one for each combination of topology keys and node constraints. */
   domainCountsMax: 1_024,
   /** The shortest time between looks at a pod that waits for its volumes, however often claims change. */

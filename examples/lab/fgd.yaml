@@ -15,7 +15,7 @@ workloads:
 
 policies:
   random: random
-  shoal: default
+  shoal: {scheduler: {percentageOfNodesToScore: 100}}
   dot-product: dot-product
   packing: packing
   best-fit: best-fit

@@ -82,27 +82,25 @@ const nodeResourcesFit: Filter = {
   room: true,
   helpedBy: (event) => event.type === 'roomFreed'
     || (event.type === 'nodeUpdated' && !sameContent(offers(event.before), offers(event.node))),
-  prepare: ({ request }) => ({ allocatable, used }) => {
-    // The common case first, and without an allocation: this runs once per pod and node.
-    const fits = used.pods < allocatable.pods && request.others.length === 0
-      && (request.cpuMilli === 0 || used.cpuMilli + request.cpuMilli <= allocatable.cpuMilli)
-      && (request.memoryBytes === 0 || used.memoryBytes + request.memoryBytes <= allocatable.memoryBytes);
-    if (fits) return content;
-    const reasons: string[] = [];
-    const lacks = (asked: number, taken: number, there: number): boolean =>
-      asked > 0 && taken + asked > there;
-    if (used.pods >= allocatable.pods) reasons.push('Too many pods');
-    if (lacks(request.cpuMilli, used.cpuMilli, allocatable.cpuMilli)) reasons.push('Insufficient cpu');
-    if (lacks(request.memoryBytes, used.memoryBytes, allocatable.memoryBytes)) {
-      reasons.push('Insufficient memory');
-    }
-    for (const [name, milli] of request.others) {
-      const short = lacks(milli, used.others.get(name) ?? 0, allocatable.others.get(name) ?? 0);
-      if (short) reasons.push(`Insufficient ${name}`);
-    }
-    return reasons.length === 0 ? content : reasons;
+  prepare: ({ request }) => {
+    const others = request.others.map(([name, milli]) => ({ name, milli, reason: `Insufficient ${name}` }));
+    // This runs once per pod and node, so a node that fits costs no allocation.
+    return ({ allocatable, used }) => {
+      let reasons: string[] | undefined;
+      if (used.pods >= allocatable.pods) (reasons ??= []).push('Too many pods');
+      if (lacks(request.cpuMilli, used.cpuMilli, allocatable.cpuMilli)) (reasons ??= []).push('Insufficient cpu');
+      if (lacks(request.memoryBytes, used.memoryBytes, allocatable.memoryBytes)) {
+        (reasons ??= []).push('Insufficient memory');
+      }
+      for (const { name, milli, reason } of others) {
+        if (lacks(milli, used.others.get(name) ?? 0, allocatable.others.get(name) ?? 0)) (reasons ??= []).push(reason);
+      }
+      return reasons ?? content;
+    };
   },
 };
+
+const lacks = (asked: number, taken: number, there: number): boolean => asked > 0 && taken + asked > there;
 
 export const filters: readonly Filter[] = [
   nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,

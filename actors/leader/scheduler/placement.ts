@@ -7,7 +7,6 @@ import type { Candidate } from '../../../cluster/objects/requests.ts';
 import type { Filter, NodeCheck } from './plugin.ts';
 import { defaultProfile, policyPlugin } from './profile.ts';
 import type { Profile } from './profile.ts';
-import { tally } from './tally.ts';
 import { nodesPromised } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
@@ -57,16 +56,17 @@ function searchNodes(
   candidate: Candidate, view: ClusterView, profile: Profile, checks: readonly PreparedFilter[],
   nodes: readonly NodeView[],
 ): Placement {
-  const reasons = new Map<string, number>(), objecting = new Set<string>();
+  const objections: Objections = { reasons: [], filters: [] };
   const promised = nodesPromised(view, candidate), enough = profile.nodesToScore(nodes.length);
   // A search that may stop early strides through the nodes, because neighbours by name tend to share a zone.
   const stride = enough < nodes.length ? strideFor(nodes.length) : 1;
-  let at = enough < nodes.length ? hashText(candidate.pod.metadata.uid) % nodes.length : 0;
+  const batch = Math.floor(view.podsCounted / schedulerLimits.podsPerSample);
+  let at = enough < nodes.length ? hash32(batch) % nodes.length : 0;
   for (let left = nodes.length; left > 0;) {
     let feasible: NodeView[] = [];
     for (; left > 0 && feasible.length < enough; left--, at = (at + stride) % nodes.length) {
       const node = nodes[at] as NodeView, counted = promised.size === 0 ? node : promised.get(node.name) ?? node;
-      if (isFeasible(checks, counted, reasons, objecting)) feasible.push(node);
+      if (isFeasible(checks, counted, objections)) feasible.push(node);
     }
     if (feasible.length === 0) break;
     const verdicts = profile.evaluate?.(candidate, feasible, view) ?? [];
@@ -74,16 +74,17 @@ function searchNodes(
     let accepted = 0;
     for (const verdict of verdicts) {
       if (typeof verdict === 'number') totals[accepted++] = verdict;
-      else tally(reasons, verdict, 1);
+      else objections.reasons.push(verdict);
     }
     if (accepted < verdicts.length) {
-      objecting.add(policyPlugin);
+      objections.filters.push(policyPlugin);
       feasible = feasible.filter((_, index) => typeof verdicts[index] === 'number');
     }
     const best = bestOf(candidate, view, profile, feasible, totals);
     if (best !== null) return { node: best.name };
   }
-  return refusal(nodes.length, [...reasons].map(([reason, count]) => `${count} ${reason}`), [...objecting]);
+  const counts = [...Map.groupBy(objections.reasons, String)].map(([reason, { length }]) => `${length} ${reason}`);
+  return refusal(nodes.length, counts, [...new Set(objections.filters)]);
 }
 
 /** Coprime to the count, so that every node is visited, and near the golden ratio, so that visits spread evenly. */
@@ -95,14 +96,15 @@ function strideFor(count: number): number {
 
 const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b));
 
-function isFeasible(
-  checks: readonly PreparedFilter[], node: NodeView, reasons: Map<string, number>, objecting: Set<string>,
-): boolean {
+/** Collected cheaply, and counted only if the pod fits nowhere. */
+interface Objections { readonly reasons: string[]; readonly filters: string[] }
+
+function isFeasible(checks: readonly PreparedFilter[], node: NodeView, objections: Objections): boolean {
   for (const { filter, check } of checks) {
-    const objections = check(node);
-    if (objections.length === 0) continue;
-    for (const reason of objections) tally(reasons, reason, 1);
-    objecting.add(filter.name);
+    const reasons = check(node);
+    if (reasons.length === 0) continue;
+    for (const reason of reasons) objections.reasons.push(reason);
+    if (objections.filters.at(-1) !== filter.name) objections.filters.push(filter.name);
     return false;
   }
   return true;

@@ -39,10 +39,14 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
     scores: scores.map((score) => ({ ...score, weight: weightOf(score) })).filter(({ weight }) => weight !== 0),
     evaluate,
     ties,
-    nodesToScore: (nodes) => (percentage === null ? schedulerLimits.scoredNodesDefault
-      : Math.max(schedulerLimits.scoredNodesMin, Math.ceil((nodes * percentage) / 100))),
+    nodesToScore: (nodes) =>
+      Math.max(schedulerLimits.scoredNodesMin, Math.ceil((nodes * (percentage ?? defaultPercentage(nodes))) / 100)),
   };
 }
+
+/** Large clusters get Kubernetes' adaptive share: 10% at 5,000 nodes, and never less than 5%. */
+const defaultPercentage = (nodes: number): number =>
+  (nodes <= schedulerLimits.fullSearchNodesMax ? 100 : Math.max(5, 50 - Math.floor(nodes / 125)));
 
 export const defaultProfile: Profile = profileOf();
 

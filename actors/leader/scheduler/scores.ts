@@ -50,9 +50,11 @@ const taintToleration: Score = {
 const spread: Score = {
   name: 'Spread',
   weight: 2,
-  rate: ({ owner, pod }, nodes) => (owner === null || (pod.spec.topologySpreadConstraints ?? []).length > 0
-    ? nodes.map(() => 0)
-    : fewest(nodes.map(({ owners }) => owners.get(owner) ?? 0))),
+  rate: ({ owner, pod }, nodes, view) => {
+    const siblings = view.owners.get(owner ?? '');
+    if (siblings === undefined || (pod.spec.topologySpreadConstraints ?? []).length > 0) return nodes.map(() => 0);
+    return fewest(nodes.map(({ name }) => siblings.get(name) ?? 0));
+  },
 };
 
 /** The node with the most gets 0, one with none 100. */

@@ -72,6 +72,10 @@ export interface ClusterView {
   readonly podsByNode: Map<string, Set<ObjectKey>>;
   /** Pods that wait until there is room for them on a node, where it is being made. */
   readonly nominated: Map<ObjectKey, Nominated>;
+  /** How often a pod has been added. It moves the sample of nodes that a large cluster's search visits. */
+  podsCounted: number;
+  /** Pods by the uid of their controller, then by node. */
+  readonly owners: Map<string, Map<string, number>>;
   readonly index: PodIndex;
   readonly namespaces: Map<string, Labels>;
   readonly storage: StorageView;
@@ -82,6 +86,7 @@ export interface ClusterView {
 export const createView = (): ClusterView => ({
   nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
   index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), domainCounts: new Map(),
+  owners: new Map(), podsCounted: 0,
 });
 
 /** Takes in one applied change. */
@@ -254,7 +259,8 @@ function seePod(view: ClusterView, key: ObjectKey, pod: Pod): void {
 function addPod(view: ClusterView, key: ObjectKey, pod: Pod, name: string, assumed: boolean): void {
   removePod(view, key);
   const placed = { uid: pod.metadata.uid, node: name, group: view.index.add(pod, name), assumed, ...weightOf(pod) };
-  for (const claim of claimKeysOf(pod)) tally(view.storage.users, claim, 1);
+  countInCluster(view, placed, 1);
+  view.podsCounted += 1;
   view.pods.set(key, placed);
   const there = view.podsByNode.get(placed.node) ?? new Set();
   view.podsByNode.set(placed.node, there.add(key));
@@ -267,12 +273,21 @@ function removePod(view: ClusterView, key: ObjectKey): void {
   if (placed === undefined) return;
   view.pods.delete(key);
   view.index.remove(placed.group, placed.node);
-  for (const claim of claimKeysOf(placed.pod)) tally(view.storage.users, claim, -1);
+  countInCluster(view, placed, -1);
   const there = view.podsByNode.get(placed.node);
   there?.delete(key);
   if (there?.size === 0) view.podsByNode.delete(placed.node);
   const node = view.nodes.get(placed.node);
   if (node !== undefined) countPod(node, placed, -1);
+}
+
+function countInCluster(view: ClusterView, { pod, owner, node }: Placed, sign: 1 | -1): void {
+  for (const claim of claimKeysOf(pod)) tally(view.storage.users, claim, sign);
+  if (owner === null) return;
+  const nodes = view.owners.get(owner) ?? new Map<string, number>();
+  tally(nodes, node, sign);
+  if (nodes.size === 0) view.owners.delete(owner);
+  else view.owners.set(owner, nodes);
 }
 
 export function countPod(node: NodeView, { pod, request, owner, priority }: Weight, sign: 1 | -1): void {

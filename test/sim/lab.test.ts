@@ -1,0 +1,202 @@
+// The lab: its model against figures worked out by hand and against the full simulator, and its commands.
+
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { parseAllDocuments, stringify } from 'yaml';
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
+import { runScenario } from '../../sim/index.ts';
+import { LabCluster } from '../../sim/lab/engine/cluster.ts';
+import { fragmentation } from '../../sim/lab/engine/fgd.ts';
+import { Timeline } from '../../sim/lab/engine/timeline.ts';
+import { drawOutages } from '../../sim/lab/experiment/failures.ts';
+import { loadExperiment } from '../../sim/lab/experiment/load.ts';
+import { drawReplicas } from '../../sim/lab/experiment/workload.ts';
+import { drawMs, randomFor } from '../../sim/lab/model/distribution.ts';
+import { compare } from '../../sim/lab/results/compare.ts';
+import { criticalT, meanOf } from '../../sim/lab/results/statistics.ts';
+import { executeRun } from '../../sim/lab/run.ts';
+import { loadPolicy } from '../../sim/policy/load.ts';
+import { apart, asking, host, spread, term } from '../unit/placement-world.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'shoal-lab-'));
+test.after(() => rmSync(dir, { recursive: true }));
+
+function write(name, content) {
+  mkdirSync(dirname(join(dir, name)), { recursive: true });
+  writeFileSync(join(dir, name), typeof content === 'string' ? content : stringify(content));
+  return join(dir, name);
+}
+
+const web = { services: [{ name: 'web', replicas: 2, minReady: 2, cpu: 1 }] };
+const specOf = ({ nodes = [{ count: 3 }], workload = web, failures = {}, policy = {}, ...rest }) => ({
+  clusters: { c: { nodes } }, workloads: { w: workload }, failures: { f: failures }, duration: '1000s', seeds: 1,
+  detection: '5s', policies: { p: { scheduler: { ties: 'name' }, ...policy } }, ...rest,
+});
+const load = (options) => loadExperiment(write('e.yaml', specOf(options)));
+const kill = (target, length, at = '100s') => ({ at, kill: target, for: length });
+
+async function measure(options) {
+  const experiment = load(options);
+  return (await executeRun(experiment, experiment.runs[0])).metrics;
+}
+
+test('an outage lasts for detection, toleration and start-up, or until the node is back', async () => {
+  const outage = async (faults, more) => {
+    const { downtime, podsMoved } = await measure({ failures: { faults }, ...more });
+    return [downtime, podsMoved];
+  };
+  const slow = { policy: { timings: 'kubernetes' } }, first = 'node node-1';
+  assert.equal(await outage([]), [0, 0]);
+  assert.equal(await outage([kill(first)]), [5 + 5 + 5, 1]);
+  assert.equal(await outage([kill(first)], slow), [50 + 300 + 5, 1]);
+  assert.equal(await outage([kill(first, '60s')], slow), [60 + 5, 0]);
+  assert.equal(await outage([kill(first, '60s'), kill(first, '60s', '130s')], slow), [90 + 5, 0]);
+  assert.equal(await outage([kill(first, '200s')], { nodes: [{ count: 2, cpu: 1 }] }), [200 + 5, 1], 'no room');
+  assert.equal(await outage([kill(first), kill('node node-3', undefined, '109s')]), [9 + 15, 2], 'bound to a dead node');
+  assert.equal(await outage([kill('all', '200s')]), [205, 0], 'no eviction while all nodes are down');
+  const { unavailability, recovery } = await measure({ failures: { faults: [kill(first)] } });
+  assert.equal([unavailability, recovery], [0.75, 15]);
+});
+
+test('tasks wait for room, and maxPerNode holds', async () => {
+  const tasks = [{ every: '400s', for: '500s', cpu: 4 }];
+  const { unavailability, cpuAllocated } = await measure({ nodes: [{}], workload: { tasks } });
+  assert.equal([unavailability, cpuAllocated], [(100 * (5 + 105)) / 700, 60]);
+  assert.is((await measure({ workload: { services: [{ name: 's', replicas: 9, maxPerNode: 2 }] } })).unplaced, 3);
+});
+
+test('fractions on different GPUs do not add up, and FGD leaves usable ones', async () => {
+  const nodes = [{ resources: { 'nvidia.com/gpu': 2 } }];
+  const services = (...sizes) => sizes.map((gpu, i) => ({ name: `s${i}`, gpu }));
+  const filled = await measure({ nodes, workload: { services: services(0.6), fill: { resource: 'gpu', percent: 120 } } });
+  assert.equal([filled.gpuAllocated, filled.unplaced], [60, 2]);
+  const workload = { services: services(0.4, 0.4, 0.6, 0.6) };
+  assert.is((await measure({ nodes, workload, policy: { scheduler: 'best-fit' } })).gpuAllocated, 70);
+  assert.is((await measure({ nodes, workload, policy: { scheduler: 'fgd' } })).gpuAllocated, 100);
+  const classes = [[1, 500], [1, 2_000], [9, 100], [1, 0]].map(([cpuMilli, gpuMilli]) => ({ cpuMilli, gpuMilli, share: 0.25 }));
+  assert.is(fragmentation(classes, 5, [1_000, 200]), (200 + 3 * 1_200) / 4);
+});
+
+test('random durations have the right mean, and a domain fails as one', () => {
+  const random = randomFor(1, 'test');
+  for (const [shape, mean] of [[1, 1e6], [0.5, 2e6], [Infinity, 1e6]]) {
+    const found = meanOf(Array.from({ length: 50_000 }, () => drawMs({ scaleMs: 1e6, shape }, random)));
+    assert.ok(Math.abs(found / mean - 1) < 0.03, `${found}`);
+  }
+  const rule = { domain: 'zone', uptime: { exponential: '100s' }, downtime: '1s' };
+  const { clusters, failures } = load({ nodes: [{ count: 3, zones: ['a', 'b'] }], failures: { random: [rule] } });
+  const times = (name, seed) => drawOutages(failures.get('f'), clusters.get('c'), seed, 1e6)
+    .filter(({ node }) => node === name).map(({ fromMs }) => fromMs);
+  assert.equal(times('node-1', 1), times('node-3', 1));
+  assert.not.equal(times('node-1', 1), times('node-2', 1));
+  assert.not.equal(times('node-1', 1), times('node-1', 2));
+});
+
+test('a winner needs paired intervals that exclude zero against every other policy', () => {
+  assert.equal([1, 2, 9, 30].map((degrees) => criticalT(degrees).toFixed(3)), ['12.706', '4.303', '2.262', '2.042']);
+  const judge = (policies, metric = 'downtime') => compare(Object.entries(policies)
+    .flatMap(([policy, values]) => values.map((value, seed) => ({ policy, seed, metrics: { [metric]: value } }))))[0];
+  const a = [10, 200, 3_000], b = [14, 205, 3_006];
+  assert.equal(judge({ a, b }).differences[0].interval.map((end) => end.toFixed(2)), ['2.52', '7.48']);
+  assert.equal([judge({ a, b }).winner, judge({ a, b }, 'gpuAllocated').winner], ['a', 'b']);
+  for (const policies of [{ a, b, c: [9, 210, 3_001] }, { a, b: a }, { a: [1], b: [2] }, { a }]) {
+    assert.is(judge(policies).winner, null);
+  }
+});
+
+const deployment = (name, replicas, spec) => ({
+  apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name },
+  spec: { replicas, selector: { matchLabels: { app: name } }, template: { metadata: { labels: { app: name } }, spec } },
+});
+
+for (const policy of ['default', 'best-fit']) {
+  test(`the lab and the full simulator place alike through a failure, with the ${policy} policy`, async () => {
+    const nodes = [{ name: 'big', count: 3, cpu: 8, zones: ['a', 'b'] }, { name: 'small', count: 3, cpu: 3, zones: ['b', 'c'] }];
+    const items = [
+      deployment('db', 4, { ...asking('2600m'), ...apart(term('db', host)) }),
+      deployment('web', 5, { ...asking('700m'), ...spread('web', { maxSkew: 3 }) }),
+      deployment('worker', 6, asking('500m')),
+    ];
+    const scheduler = { policy, ties: 'name' }, faults = [kill('node small-1', undefined, '20s')];
+    // The Deployments arrive one by one, so that both schedulers meet the pods in the same order.
+    const changes = items.map((item, i) => ({ at: `${1 + 2 * i}s`, apply: [item] }));
+    const full = await runScenario({ nodes, changes, scheduler, faults, duration: '50s' });
+    const { clusters, workloads, failures, spec } = load({
+      nodes, workload: { manifests: [write('apps.yaml', { kind: 'List', items })] }, failures: { faults }, detection: undefined,
+    });
+    const cluster = new LabCluster(clusters.get('c'), { seed: 1, ...await loadPolicy(scheduler, dir) });
+    const { timings } = spec.policies.p;
+    const timeline = new Timeline(cluster, { durationMs: 50_000, startupMs: 0, detectionMs: spec.detection, timings });
+    const { metrics } = timeline.run(drawReplicas(workloads.get('w')), drawOutages(failures.get('f'), cluster.nodes, 1));
+    const fast = [...timeline.placements()].flatMap(([node, apps]) => apps.map((app) => `${app} ${node}`));
+    const slow = Object.entries(full.placements).filter(([, node]) => node !== 'small-1')
+      .map(([pod, node]) => `${pod.split(/[/-]/)[1]} ${node}`);
+    assert.equal(fast.sort(), slow.sort());
+    assert.equal([fast.length, metrics.podsMoved], [15, 1]);
+    const { bindSeconds } = full.applications.find(({ name }) => name === 'db');
+    assert.ok(Math.abs(bindSeconds - metrics.recovery) < 5, `${bindSeconds} s against ${metrics.recovery} s`);
+  });
+}
+
+test('mistakes are reported with their file and line', () => {
+  const manifests = (name, object) => ({ workload: { manifests: [write(name, object)] } });
+  const cases = [
+    [{ nodes: [{ cuont: 3 }] }, /e.yaml:4: clusters.c.nodes\[0\].cuont: unknown field/],
+    [{ nodes: [{}, {}] }, /two nodes are named node/],
+    [{ policy: { spread: 'zone' } }, /e.yaml:\d+: policies.p.spread: no node has the label/],
+    [{ failures: { faults: [kill('leader')] } }, /no Raft or gossip/],
+    [{ failures: { faults: [kill('node x')] } }, /there is no node "x"/],
+    [{ failures: { random: [{ uptime: { weibull: '1d' }, downtime: '1h' }] } }, /uptime: .*shape: K/],
+    [{ failures: { faults: [kill('all')] }, workload: { ...web, fill: { resource: 'cpu', percent: 9 } } }, /"fill"/],
+    [{ workload: { services: [{ name: 's', count: 1e9 }] } }, /at most 1000000 replicas/],
+    [manifests('a.yaml', { ...deployment('a', 1, asking('1')), kind: 'StatefulSet' }), /a.yaml:2: .*not model a StatefulSet/],
+    [manifests('b.yaml', deployment('a', -1, asking('1'))), /b.yaml:6: spec.replicas: Invalid value/],
+  ];
+  for (const [options, message] of cases) assert.throws(() => load(options), message);
+});
+
+function lab(args, { status = 0, ...options } = {}) {
+  const result = spawnSync(process.execPath, ['sim/main.ts', 'lab', ...args], { encoding: 'utf8', ...options });
+  assert.is(result.status, status, result.stderr);
+  return result;
+}
+
+test('a resumed run and the shards of a Job write the same files as one run', () => {
+  const failures = { random: [{ uptime: { exponential: '5m' }, downtime: '2m' }] };
+  write('policies/p.mts', 'export default { score: (_, node) => -node.used.pods };');
+  const policies = { slow: 'kubernetes', own: { scheduler: { module: '../policies/p.mts' } } };
+  const file = write('study/s.yaml', specOf({ failures, policies, seeds: 4, duration: '1h' })), out = join(dir, 'out');
+  const files = (folder) => readdirSync(folder).filter((name) => name !== 'runs')
+    .map((name) => [name, readFileSync(join(folder, name), 'utf8')]);
+  assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
+  const whole = files(out), { runs } = loadExperiment(file);
+  assert.is(whole.length, 7);
+  assert.not.match(whole.join(), /NaN|undefined|Infinity/);
+  write(`out/runs/${runs[0].id}.json`, '{"id": "torn');
+  assert.match(lab([file, '--out', out]).stderr, 'Reusing 7 finished runs');
+  assert.equal(files(out), whole);
+
+  const [configMap, job] = parseAllDocuments(lab(['job', file, '--image=x', '--shards=2']).stdout).map((each) => each.toJS());
+  const jobs = resourceByKind('batch/v1', 'Job'), { containers: [{ command }], volumes } = job.spec.template.spec;
+  assert.equal(jobs.validate(jobs.prepareCreate(jobs.defaults({ ...job, metadata: { ...job.metadata, uid: 'u' } })), null), []);
+  for (const { key, path } of volumes[0].configMap.items) write(`lab/${path}`, atob(configMap.binaryData[key]));
+  const logs = ['0', '1'].map((index) => lab(command.slice(2).map((word) => word.replace(/^\/lab/, `${dir}/lab`)),
+    { env: { ...process.env, JOB_COMPLETION_INDEX: index } }).stdout);
+  const collect = ['collect', file, '--out', join(dir, 'collected')];
+  assert.match(lab(collect, { input: `noise\n${logs[1]}`, status: 2 }).stderr, 'only 4 of 8 runs');
+  lab(collect, { input: logs[0] });
+  assert.equal(files(join(dir, 'collected')), whole);
+
+  write('policies/p.mts', 'export default { score: () => 1 };');
+  assert.equal(loadExperiment(file).runs.map(({ id }, i) => id === runs[i].id), runs.map((run) => run.policy === 'slow'));
+});
+
+test('the examples that need no trace load', () => {
+  assert.equal(['zones', 'scale'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length), [50, 1]);
+});
+
+test.run();
