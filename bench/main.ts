@@ -6,6 +6,7 @@ import { benchApi } from './api.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
 import { benchIdle } from './idle.ts';
+import { benchLab } from './lab.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
@@ -27,7 +28,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
-  scale: benchScale, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
+  scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
 };
 
 const roles: Readonly<Record<string, () => void>> = { load, member, traffic: trafficClient };
