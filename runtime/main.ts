@@ -43,6 +43,7 @@ import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
 import { createOutbound } from './ports/outbound.ts';
 import { createVolumes } from './ports/volumes.ts';
+import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
 
@@ -60,6 +61,7 @@ export interface RunningPeer {
 export async function startPeer(dir: string, given: Settings,
   log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
   countBuffersWithHeap();
+  const schedulingPolicy = await loadSchedulingPolicy(given.schedulerPolicy);
   protectFromOomKiller();
   const events = createInbox(), audit = openAudit(given.audit, log);
   const { encryptionKeyFile: keyFile } = given;
@@ -125,7 +127,7 @@ export async function startPeer(dir: string, given: Settings,
       writeSettings(dir, { ...settings, join: null, membership });
     }
   };
-  const peer: Peer = createPeer(ports, config, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     log(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }

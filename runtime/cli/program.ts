@@ -145,6 +145,12 @@ program.command('dev').description('a cluster of several peers on this machine')
 
 clientFlags(addRehearse(program));
 
+program.command('lab').description('compare scheduling policies in simulated experiments')
+  .argument('[args...]').helpOption(false).allowUnknownOption().passThroughOptions()
+  .action(async (args: string[]) => {
+    process.exitCode = await (await import('./sim.ts')).sim(['lab', ...args]);
+  });
+
 program.command('sim').description('simulate a cluster under injected faults')
   .usage('[command] [options]').argument('[args...]')
   .helpOption(false).allowUnknownOption().passThroughOptions()

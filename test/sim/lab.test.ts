@@ -115,7 +115,10 @@ const deployment = (name, replicas, spec) => ({
 
 for (const policy of ['default', 'best-fit']) {
   test(`the lab and the full simulator place alike through a failure, with the ${policy} policy`, async () => {
-    const nodes = [{ name: 'big', count: 3, cpu: 8, zones: ['a', 'b'] }, { name: 'small', count: 3, cpu: 3, zones: ['b', 'c'] }];
+    const nodes = [
+      { name: 'big', count: 3, cpu: 8, zones: ['a', 'b'] }, { name: 'small', count: 3, cpu: 3, zones: ['b', 'c'] },
+      { name: 'spare', taints: [{ key: 'spare', effect: 'PreferNoSchedule' }] },
+    ];
     const items = [
       deployment('db', 4, { ...asking('2600m'), ...apart(term('db', host)) }),
       deployment('web', 5, { ...asking('700m'), ...spread('web', { maxSkew: 3 }) }),
