@@ -72,6 +72,8 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
     const container = engine.container(id);
     if (container === null) return deliver({ type: 'log-end', stream, error: `no such container: ${id}` });
     container.refresh();
+    // The last output of a program that has just exited may still be on its way into the log.
+    const follow = log.follow || (log.tailLines === null && container.fact().state === 'exited');
     const reader = createLogReader({
       dir: engine.dirOf(id), mergesStreams: true, ended: () => container.logEnded(),
       chunk: (data) => deliver({ type: 'log-chunk', stream, data }),
@@ -79,7 +81,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
         endLog(stream);
         deliver({ type: 'log-end', stream, error });
       },
-    }, log, credit);
+    }, { ...log, follow }, credit);
     readers.set(stream, { reader, release: container.onLog(() => reader.pump()) });
     reader.pump();
   }

@@ -3,15 +3,18 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { openFileLimits } from '../../runtime/ports/docker/open-files.ts';
 import { needingDocker } from '../docker.ts';
 import { withRuntime } from './runtime-client.ts';
 
 const mayUnshare = spawnSync('unshare', [...process.getuid() === 0 ? [] : ['--map-root-user'], '--mount', 'true']).status === 0;
 if (!mayUnshare) console.log('SKIP mounts of processes: this user may not create a mount namespace');
+const inDocker = await needingDocker(test);
 
-for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['docker', await needingDocker(test)]]) {
+for (const [kind, register] of [['process', mayUnshare ? test : test.skip], ['docker', inDocker]]) {
   register(`${kind}: a container and an exec in it see nested, single-file and read-only mounts`, () =>
     withRuntime(kind, async ({ dir, start, exec, log }) => {
       const [data, config] = ['data', 'config'].map((name) => fs.mkdtempSync(join(dir, `${name} '#`)));
@@ -42,6 +45,12 @@ test('process: without namespaces a pod runs without its token, and one with a v
     assert.is(await log(id, { follow: true }), 'ran\n');
     assert.match(await start({ command: ['echo'], mounts: [mount] }).catch(String),
       /can't mount \/data, because this peer can't create a mount namespace \(.+\); run it as root/);
+  }));
+
+inDocker("docker: a container gets Shoal's open-file limit, and not its image's health check", () =>
+  withRuntime('docker', async ({ start }) => {
+    const { Config, HostConfig } = await new Dockerode().getContainer(await start({ command: ['echo'] })).inspect();
+    assert.equal([Config.Healthcheck.Test, HostConfig.Ulimits], [['NONE'], openFileLimits()]);
   }));
 
 test.run();
