@@ -27,7 +27,7 @@ export interface SimStorage {
   /** The contents of every file by its path, and null for every directory. */
   readonly files: Map<string, string | null>;
   pods(): readonly string[];
-  reboot(): void;
+  powerOff(): void;
 }
 
 const latencyMs = 2;
@@ -103,12 +103,13 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
   return {
     files,
     pods: () => [...pods].sort(),
-    reboot: () => void remove('/memory'),
+    powerOff: () => void remove('/memory'),
     open(deliver) {
       runs += 1;
       const run = runs;
       const queue: { op: string; call: VolumeCall }[] = [];
       return {
+        skipsEtcFiles: true,
         call(op, call) {
           queue.push({ op, call });
           // Each timer takes the oldest call, which keeps the order when the delay changes.

@@ -93,9 +93,10 @@ function isAct({ kind, term, data }: Entry, self: PeerId): boolean {
 
 /** The ports as a process has them that dies by this fuse. Clock, random and trace tell nobody anything. */
 export function fused(ports: Ports, fuse: Fuse): Ports {
-  const { disk, network, containers, clients, traffic, outbound } = ports;
+  const { disk, network, containers, clients, traffic, outbound, volumes } = ports;
   return {
     ...ports,
+    ...volumes && { volumes: { ...volumes, call(op, call) { if (!fuse.blown) volumes.call(op, call); } } },
     disk: {
       write(write) { if (fuse.passesEntries('disk', write.entries)) disk.write(write); },
       saveSnapshot(meta, chunks, keepFrom) {

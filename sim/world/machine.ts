@@ -39,6 +39,9 @@ import { unreadyBackend } from '../check/pod-network.ts';
 import type { Report } from '../check/oracle.ts';
 import { createSimPodNetwork, simNetworkConfig } from '../ports/pod-network.ts';
 import type { SimPodNetwork } from '../ports/pod-network.ts';
+import { createSimStorage } from '../ports/volumes.ts';
+import type { SimStorage } from '../ports/volumes.ts';
+import { checkVolumeCall } from '../check/volumes.ts';
 import { createTraffic } from '../ports/traffic.ts';
 import type { SimTraffic } from '../ports/traffic.ts';
 import type { Witness } from './witness.ts';
@@ -58,6 +61,7 @@ export interface Machine {
   peers?: () => readonly string[];
   readonly disk: SimDisk;
   readonly host: SimHost;
+  readonly storage: SimStorage;
   readonly traffic: SimTraffic;
   readonly podNetwork: SimPodNetwork;
   /** Through which its process calls into the world. */
@@ -168,6 +172,7 @@ export function createMachine(
     number, id, name, hostIP, address: `${hostIP}:7400`, furtherAddresses: [], settings: [], wallJumpMs: 0,
     driftPpm: null, fuse: createFuse(id), burnt: null,
     disk: createDisk(scheduler, seed, plan.disks),
+    storage: storageOf(world, () => machine, seed),
     host: createSimHost({
       schedule: (ms, work) => { scheduler.at(scheduler.nowMs() + ms, work); },
       wallMs: () => Math.floor(worldEpochMs + scheduler.nowMs()),
@@ -189,6 +194,24 @@ export function createMachine(
     refusals: 0, replaced: false,
   };
   return machine;
+}
+
+/** A `runtime` fault slows and fails the node's volume operations as it does the creation of containers. */
+function storageOf({ scheduler, checker, report }: MachineWorld, machine: () => Machine, seed: number): SimStorage {
+  const random = createRandom(hash32(seed, 0x766f));
+  return createSimStorage({
+    random,
+    schedule: (ms, work) => { scheduler.at(scheduler.nowMs() + ms, work); },
+    faults() {
+      const { createFails = 0, callMsMax = 0 } = machine().settings.findLast((one) => one.kind === 'runtime')?.faults ?? {};
+      return { failure: createFails, delayMs: random.between(0, Math.floor(callMsMax)) };
+    },
+    observe(call) {
+      if (report === undefined) return;
+      const { name, host } = machine();
+      checkVolumeCall(call, { name, containers: () => host.inspect().containers, state: () => checker().history.state }, report);
+    },
+  });
 }
 
 /** Another network gives it another address, which nobody has had. */
@@ -223,6 +246,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     disk: recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
+    volumes: machine.storage.open(deliver),
     once: world.once,
     probes: {
       run(op, request) {

@@ -206,7 +206,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     crash(number, power = false) {
       const one = machine(number);
       halt(inner, one);
-      if (power) for (const part of [one.host, one.traffic, one.podNetwork]) part.powerOff();
+      if (power) for (const part of [one.host, one.storage, one.traffic, one.podNetwork]) part.powerOff();
     },
     retire(number) {
       const { life } = machine(number);
