@@ -5,6 +5,7 @@ import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { bridgePrefix, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import { dnsStandbyObjects } from './dns-standby.ts';
 import { rangeElements } from './literals.ts';
 import { podObjects } from './pods.ts';
 import type { AddressedPod } from './pods.ts';
@@ -43,6 +44,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...natChains(input),
     ...filterChains(input),
     ...guardChains(input),
+    ...dnsStandbyObjects(subnet, subnets),
   ];
 }
 
@@ -69,12 +71,9 @@ function natChains({ bridge, onLoopback }: RulesetInput): readonly TableObject[]
   ];
 }
 
-function filterChains({ hasTunnel, nodes }: RulesetInput): readonly TableObject[] {
+function filterChains({ hasTunnel }: RulesetInput): readonly TableObject[] {
   // The cluster's DNS servers are not pods, so no policy could select them.
   const allowDns = 'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 accept';
-  // A single node has no standby DNS server. While its peer restarts, hide that port 53 is closed, so that
-  // resolvers retry instead of failing. Bit 240 of the ICMP message starts the destination port that it quotes.
-  const hideClosedDns = 'ip saddr @gateways icmp type destination-unreachable @th,240,16 53 drop';
   const start = [
     'ct state established,related accept',
     // A packet that still has a Service's address after NAT has no endpoint to go to.
@@ -83,7 +82,7 @@ function filterChains({ hasTunnel, nodes }: RulesetInput): readonly TableObject[
   ];
   return [
     chain('refuse', ['meta l4proto tcp reject with tcp reset', 'reject']),
-    chain('filter-output', nodes.length === 1 ? [hideClosedDns, ...start] : start, 'filter hook output priority -10'),
+    chain('filter-output', start, 'filter hook output priority -10'),
     chain('filter-forward', [
       ...start,
       // NAT skips such packets, and the receiver would answer them by resetting a healthy connection.
