@@ -35,7 +35,7 @@ export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | nu
   };
 }
 
-interface NewConfigMap {
+export interface NewConfigMap {
   readonly resource: ResourceName;
   readonly object: Omit<ConfigMap, 'metadata'> & { readonly metadata: typeof metadata };
 }
