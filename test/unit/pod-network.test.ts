@@ -11,6 +11,7 @@ import { defaultNetworkConfig, parseClusterCidr } from '../../cluster/objects/ne
 import { createRandom } from '../../cluster/random.ts';
 import { rangeElements } from '../../runtime/ports/nftables/literals.ts';
 import { chooseClusterCidr } from '../../runtime/ports/podnetwork/cluster-cidr.ts';
+import { launch } from '../../runtime/ports/podnetwork/launcher.ts';
 import { openLeases } from '../../runtime/ports/podnetwork/leases.ts';
 import { topologyOf } from '../../runtime/ports/podnetwork/topology.ts';
 import { createBalancer } from '../../runtime/ports/traffic/balancer.ts';
@@ -142,6 +143,20 @@ test('the relay honours session affinity and source ranges', () => {
   assert.equal(['10.0.0.1', '10.0.0.1', '10.0.0.2', '11.0.0.1'].map((client) => pick(sticky, client)?.ip),
     ['10.244.0.2', '10.244.0.2', '10.244.0.3', undefined]);
   assert.is(pick({ ...sticky, backends: sticky.backends.slice(1) }, '10.0.0.1').ip, '10.244.0.3');
+});
+
+test('the launcher passes arguments and input as they are, and outlasts failures', async () => {
+  const words = ['$(echo a)', '`echo b`', ' two  words ', '*', '', '\\n', '\'"; echo é'];
+  const large = Array.from({ length: 20_000 }, (_, index) => `${index} ${words[index % 3]}é`);
+  const [printed, unread, copied, missing] = await Promise.all([
+    launch(['printf', '%s|', ...words], []), launch(['sh', '-c', 'echo no >&2; exit 3'], large),
+    launch(['cat'], large), launch(['no-such-program'], []),
+  ]);
+  assert.is(printed.stdout, `${words.join('|')}|`);
+  assert.equal(unread, { code: 3, stdout: '', stderr: 'no' });
+  assert.ok(copied.stdout === `${large.join('\n')}\n`);
+  assert.is(missing.code, 127);
+  assert.match(await launch(['echo', 'a\nb'], []).catch(String), 'line break');
 });
 
 test.run();

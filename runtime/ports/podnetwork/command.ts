@@ -1,25 +1,15 @@
-// Runs the host's networking tools, without a shell.
+// Runs the host's networking tools.
 
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-
-/** `su` and cron leave the sbin directories out of PATH. */
-const environment = (): NodeJS.ProcessEnv =>
-  ({ ...process.env, PATH: `${process.env['PATH'] ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`, LC_ALL: 'C' });
+import { launch, toolEnvironment } from './launcher.ts';
 
 /** Resolves with the program's output, or rejects with the start of its error message. */
-export function run(program: string, args: readonly string[], input: readonly string[] = []): Promise<string> {
-  const { commandTimeoutMs: timeout, commandOutputBytesMax: maxBuffer } = podNetworkLimits;
-  return new Promise((resolve, reject) => {
-    const child = execFile(program, args, { env: environment(), timeout, maxBuffer }, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      const reason = (stderr.trim() || error.message).split('\n').slice(0, 2).join(' ').slice(0, 300);
-      reject(new Error(`${program}: ${reason}`));
-    });
-    // The exit status reports a program that stopped reading.
-    child.stdin?.on('error', () => undefined);
-    child.stdin?.end(input.map((line) => `${line}\n`).join(''));
-  });
+export async function run(program: string, args: readonly string[], input: readonly string[] = []): Promise<string> {
+  const { code, stdout, stderr } = await launch([program, ...args], input);
+  if (code === 0) return stdout;
+  const reason = stderr.trim().split('\n').slice(0, 2).join(' ').slice(0, 300);
+  throw new Error(`${program}: ${reason || `exit code ${code}`}`);
 }
 
 /** Like `run`, for commands whose failure is an answer, such as listing something that may not exist. */
@@ -34,7 +24,7 @@ export async function runBatch(program: 'ip' | 'bridge', commands: readonly stri
 
 export function succeeds(program: string, args: readonly string[]): boolean {
   const timeout = podNetworkLimits.commandTimeoutMs;
-  return spawnSync(program, args, { env: environment(), stdio: 'ignore', timeout }).status === 0;
+  return spawnSync(program, args, { env: toolEnvironment(), stdio: 'ignore', timeout }).status === 0;
 }
 
 export function isLinuxRoot(): boolean {

@@ -37,6 +37,9 @@ export interface KernelOptions {
   warn(message: string): void;
 }
 
+/** The steps whose failure keeps a pod from starting. */
+const loadRules = 'load the nftables rules', setUpBridge = 'set up the pod bridge';
+
 export class Kernel {
   readonly #options: KernelOptions;
   readonly #table: Table;
@@ -185,5 +188,3 @@ export class Kernel {
     }
   }
 }
-
-const loadRules = 'load the nftables rules', setUpBridge = 'set up the pod bridge';
