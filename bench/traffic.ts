@@ -22,7 +22,7 @@ const graceful = {
 type Phases = Readonly<Record<string, () => Promise<unknown>>>;
 
 export async function benchTraffic(): Promise<void> {
-  const cluster = await startHostCluster({ lans });
+  const cluster = await startHostCluster({ lans, inMemory: true });
   const first = cluster.peer(1), second = cluster.peer(2), third = cluster.peer(3);
   await measure('Two applications on three hosts, 200 requests a second', cluster, graceful, {
     'steady': () => sleep(steadyMs),
@@ -45,7 +45,7 @@ export async function benchUpgrade(): Promise<void> {
   const previous = process.env['SHOAL_PREVIOUS'];
   if (previous === undefined) throw new Error('set SHOAL_PREVIOUS to a checkout of the release to upgrade from');
   const shoal = [process.execPath, join(resolve(previous), 'runtime/cli/shoal.ts')];
-  const cluster = await startHostCluster({ lans, shoal });
+  const cluster = await startHostCluster({ lans, shoal, inMemory: true });
   const showPods = async (): Promise<void> => {
     console.log(await cluster.peer(1).kubectl('get', 'pods', '-o', 'wide'));
     await sleep(steadyMs);

@@ -88,6 +88,16 @@ export function peerOn(host: Host): HostPeer {
   const kubectl = ['kubectl', '--kubeconfig', kubeconfig, '--cache-dir', join(host.dir, 'kubectl')];
   const log = (): string => (existsSync(logFile) ? readFileSync(logFile, 'utf8') : '');
   let child: ChildProcess | null = null;
+  /** A busy machine can cause an election at any time. A write that found no leader is safe to repeat. */
+  async function ask(args: readonly string[], input = '', retries = 10): Promise<string> {
+    try {
+      return await host.ok([...kubectl, ...args], input);
+    } catch (error) {
+      if (retries === 0 || !String(error).includes('no leader')) throw error;
+      await sleep(pollMs);
+      return ask(args, input, retries - 1);
+    }
+  }
   return {
     ...host, kubeconfig, log,
     async start(command = [...shoalCommand, 'start']) {
@@ -99,8 +109,8 @@ export function peerOn(host: Host): HostPeer {
     async stop(signal = 'SIGTERM') {
       if (child?.kill(signal)) await once(child, 'exit');
     },
-    kubectl: (...args) => host.ok([...kubectl, ...args]),
-    apply: (...items) => host.ok([...kubectl, 'apply', '--server-side', '--validate=false', '-f', '-'],
+    kubectl: (...args) => ask(args),
+    apply: (...items) => ask(['apply', '--server-side', '--validate=false', '-f', '-'],
       JSON.stringify({ apiVersion: 'v1', kind: 'List', items })),
   };
 }

@@ -43,6 +43,8 @@ export interface HostsOptions {
   readonly lans: readonly number[];
   /** Default: true. */
   readonly docker?: boolean;
+  /** Keeps the hosts' files on tmpfs. On a shared disk, one engine's syncs can stall the logs of all peers at once. */
+  readonly inMemory?: boolean;
 }
 
 /** Why test hosts can't be created here, or null if they can. */
@@ -64,7 +66,7 @@ export function needingHosts(test: Register & { skip(name: string): void }, dock
   return (name) => test.skip(name);
 }
 
-export async function startHosts({ lans, docker = true }: HostsOptions): Promise<Hosts> {
+export async function startHosts({ lans, docker = true, inMemory = false }: HostsOptions): Promise<Hosts> {
   const obstacle = hostsObstacle(docker);
   if (obstacle !== null) throw new Error(obstacle);
   const root = mkdtempSync(join(tmpdir(), 'shoal-'));
@@ -94,6 +96,7 @@ export async function startHosts({ lans, docker = true }: HostsOptions): Promise
     }
     for (const [index, lan] of lans.entries()) {
       const host = create(`host-${index + 1}`, `10.88.${lan}.${index + 1}`), netns = `${basename(root)}-${host.name}`;
+      if (inMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', host.dir]);
       const heal = (): void => configure(hub, `link set ${host.name} master lan${lan} up`);
       configure(hub, `link add ${host.name} type veth peer name eth0 netns ${netns}`);
       heal();

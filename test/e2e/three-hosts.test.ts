@@ -4,6 +4,7 @@
 import { test } from 'uvu';
 import { printLogs, startHostCluster } from './host-cluster.ts';
 import { needingHosts } from './hosts.ts';
+import { applicationTests } from './three-hosts/applications.ts';
 import { networkFaultTests, podNetworkTests, serviceTests } from './three-hosts/network.ts';
 
 const register = needingHosts(test);
@@ -13,7 +14,7 @@ function clusterTest(name, body) {
   register(name, async () => {
     if (failed) throw new Error('not run, because an earlier test failed');
     failed = true;
-    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1] }));
+    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1], inMemory: true }));
     const startMs = performance.now();
     try {
       await body(cluster);
@@ -34,6 +35,7 @@ test.after(async () => {
 
 podNetworkTests(clusterTest);
 serviceTests(clusterTest);
+applicationTests(clusterTest);
 networkFaultTests(clusterTest);
 
 test.run();

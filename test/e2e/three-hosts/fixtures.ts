@@ -1,5 +1,8 @@
 // A small web application for the tests on several hosts, and clients for it.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import * as assert from 'uvu/assert';
 import { busybox } from '../../docker.ts';
@@ -9,7 +12,7 @@ import { until } from '../cluster.ts';
 const serve = `
   /bin/busybox --install -s /bin
   mkdir -p /tmp/cgi-bin; cd /tmp
-  hostname > index.html
+  hostname > index.html; : > ready
   head -c 1000000 /dev/zero > large
   printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' > cgi-bin/from; chmod +x cgi-bin/from
   exec httpd -f -p 0.0.0.0:8080`;
@@ -61,10 +64,37 @@ export async function answers(client, url, { times = 1, seconds = 5 } = {}) {
 /** Waits until `look` returns `expected`. */
 export async function eventually(what, look, expected) {
   let last;
-  const matches = async () => isDeepStrictEqual(last = await look().catch(String), expected);
+  const matches = async () => isDeepStrictEqual(last = await look().catch(String), expected) || sleep(200, false);
   await until(what, matches, 60_000).catch(() => assert.equal(last, expected, what));
 }
 
 export function expectAnswers(client, url, expected, times = expected.length > 1 ? 60 : 1) {
   return eventually(`${url} from ${client.name}`, () => answers(client, url, { times, seconds: 1 }), expected);
+}
+
+/** A Deployment, StatefulSet or DaemonSet whose pods carry the label app=NAME. */
+export function workload(kind, name, podSpec, spec = {}) {
+  const labels = { app: name }, template = { metadata: { labels }, spec: podSpec };
+  return { apiVersion: 'apps/v1', kind, metadata: { name }, spec: { selector: { matchLabels: labels }, template, ...spec } };
+}
+
+/**
+ * Asks `kubernetes.default` who the pod is, with the token and CA certificate that are mounted in it.
+ * The host's kubectl makes the request from the pod's network, since busybox can't verify a certificate.
+ */
+export async function whoAmI(host, pod) {
+  const exec = (...command) => host.kubectl('exec', pod.name, '--', ...command);
+  const mounted = '/var/run/secrets/kubernetes.io/serviceaccount', name = 'kubernetes.default.svc.cluster.local';
+  const [token, ca, lookup] = await Promise.all([
+    exec('cat', `${mounted}/token`), exec('cat', `${mounted}/ca.crt`), exec('busybox', 'nslookup', '-type=a', name),
+  ]);
+  const caFile = join(host.dir, 'pod-ca.crt'), review = join(host.dir, 'review.json');
+  writeFileSync(caFile, ca);
+  writeFileSync(review, JSON.stringify({ apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' }));
+  const answer = await pod.ok([
+    'kubectl', '--kubeconfig=/dev/null', `--server=https://${lookup.split(' ').at(-1)}`, `--tls-server-name=${name}`,
+    `--certificate-authority=${caFile}`, `--token=${token}`,
+    'create', '--raw', '/apis/authentication.k8s.io/v1/selfsubjectreviews', '-f', review,
+  ]);
+  return JSON.parse(answer).status.userInfo.username;
 }

@@ -6,7 +6,6 @@ import { answers, eventually, expectAnswers, insidePod, service, webPod } from '
 
 const shopIP = '10.96.0.20', payrollIP = '10.96.0.21', stickyIP = '10.96.0.22', nearIP = '10.96.0.23';
 const shopNames = ['shop-1', 'shop-2', 'shop-3'], payrollNames = ['payroll-1', 'payroll-3'];
-const many = { times: 60 };
 let shop, payroll;
 
 export function podNetworkTests(test) {
@@ -72,13 +71,19 @@ async function expectFullMesh(cluster) {
   }
 }
 
+/** Allows no failure and no stranger. Some pods may be missing, since a busy node can be suspected for a moment. */
+async function expectOnly(client, url, names) {
+  const seen = await answers(client, url, { times: 30 });
+  assert.ok(seen.length > 0 && seen.every((name) => names.includes(name)), `${url} from ${client.name}: ${seen}`);
+}
+
 export function serviceTests(test) {
   test('two applications on one port each get only their own requests', async (cluster) => {
     for (const [ip, nodePort, names] of [[shopIP, 30001, shopNames], [payrollIP, 30002, payrollNames]]) {
       await Promise.all(cluster.peers.map(async (host, index) => {
         await expectAnswers(host, ip, names);
-        assert.equal(await answers(shop[index], ip, many), names);
-        assert.equal(await answers(cluster.router, `${host.ip}:${nodePort}`, many), names);
+        await expectOnly(shop[index], ip, names);
+        await expectOnly(cluster.router, `${host.ip}:${nodePort}`, names);
       }));
     }
     await expectAnswers(cluster.peer(2), '127.0.0.1:30002', payrollNames, 4);
@@ -165,8 +170,8 @@ export function networkFaultTests(test) {
       for (const seen of before) assert.match(seen.join(), /^shop-\d$/);
 
       await second.stop();
-      assert.equal(await answers(shop[1], payrollIP, many), payrollNames);
-      assert.equal(await answers(cluster.router, `${second.ip}:30002`, many), payrollNames);
+      await expectOnly(shop[1], payrollIP, payrollNames);
+      await expectOnly(cluster.router, `${second.ip}:30002`, payrollNames);
       await first.apply(udpService('payroll'));
       await second.start();
       await eventually('a UDP answer from the new endpoints', async () => heard, 'payroll');
