@@ -57,6 +57,8 @@ import { createRolloutsOracle } from './rollouts.ts';
 import { createSchedulingOracle } from './scheduling.ts';
 import { createSight } from './seen.ts';
 import { createServingOracle } from './serving.ts';
+import { withIdentityCheck } from './identities.ts';
+import { createSnapshotTransfersOracle } from './snapshot-transfers.ts';
 import { createTolerationsOracle } from './tolerations.ts';
 import type { ReadMessage } from './words.ts';
 import { createWatchOracle } from './watches.ts';
@@ -121,7 +123,8 @@ export function createChecker(
   const log = createLogOracle(report);
   const history = createHistory(report, once.entry);
   const scheduling = createSchedulingOracle(report, election.leaderOf);
-  const containers = createContainersOracle(report, nowMs);
+  const containers = withIdentityCheck(createContainersOracle(report, nowMs), report, history);
+  const transfers = createSnapshotTransfersOracle(report, nowMs);
   const clients = createClientsOracle(report, history, nowMs), watches = createWatchOracle(report, history);
   const seen = new Map<PeerId, Seen>();
   const diskOf = new Map(disks.map((disk) => [disk.id, disk]));
@@ -355,10 +358,11 @@ export function createChecker(
       matching.sent(peer, to, frame);
       following.sent(peer, frame, seen.get(peer)?.voters ?? []);
       const [type] = logNumbers(frame);
-      // Entries and chunks are large, and no promises.
-      if (type === logTypes.append || type === logTypes.snapshot) return;
+      // Entries are large, and no promises.
+      if (type === logTypes.append) return;
       const message = readMessage(frame);
       if (isRefusal(message) || message.kind !== 'log') return;
+      if (type === logTypes.snapshot) return transfers.sent(peer, to, message.message);
       promises.sent(peer, to, message.message);
       membership.sent(peer, to, message.message);
       lease.sent(peer, to, message.message);
@@ -374,6 +378,9 @@ export function createChecker(
       following.heard(peer, from, frame);
       lease.heard(peer, from, frame, seen.get(peer)?.term ?? 0);
       promises.asked(peer, from, frame);
+      if (logNumbers(frame)[0] !== logTypes['snapshot-reply']) return;
+      const message = readMessage(frame);
+      if (!isRefusal(message) && message.kind === 'log') transfers.heard(peer, from, message.message);
     },
     noted(note) {
       if (note.area === 'wire' && note.what === 'stranger') {

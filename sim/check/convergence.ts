@@ -10,6 +10,7 @@ import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
 } from '../../cluster/objects/types.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
+import { workloads as setKinds } from '../../cluster/objects/workloads.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
 import type { Route, SandboxFact } from '../../cluster/ports.ts';
@@ -24,6 +25,7 @@ import { isOver, isWell } from './phases.ts';
 import { sharedAddress } from './pod-network.ts';
 import { misrouted } from './ports.ts';
 import { misreported } from './reports.ts';
+import { unsettledSet } from './sets.ts';
 
 export interface Unsettled { readonly oracle: OracleName; readonly what: string }
 
@@ -53,7 +55,7 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
   const { history: { state } } = view;
   const missing = cluster(view) ?? nodes(view, state) ?? namespaces(view, state)
     ?? workloads(view, state) ?? jobs(view, state) ?? pods(view, state) ?? services(state)
-    ?? running(view, state) ?? said(view, state) ?? routes(view, state);
+    ?? running(view, state) ?? said(view, state) ?? routes(view, state) ?? unsettledSet(state, view.lost);
   if (missing !== null) return { oracle: 'converges', what: missing };
   const waiting = unplaced(state);
   if (waiting !== null) return { oracle: 'feasible-is-bound', what: waiting };
@@ -178,6 +180,7 @@ function jobs(view: ConvergenceView, state: State): string | null {
 function isThere(state: State, uid: string): boolean {
   const owners = [
     resources.deployments, resources.replicaSets, resources.services, resources.configMaps, resources.jobs,
+    setKinds.statefulSets, setKinds.daemonSets,
   ];
   return owners.some((resource) => list(state, resource).some(({ metadata }) => metadata.uid === uid));
 }

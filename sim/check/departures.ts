@@ -4,7 +4,7 @@
 // Source: Kubernetes, "Pod Lifecycle", "Termination of Pods" and "Forced Pod termination".
 
 import { resources } from '../../cluster/objects/objects.ts';
-import type { Pod } from '../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';
@@ -17,6 +17,9 @@ export interface DeparturesOracle {
   /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
   applied(command: Command, seen: number | null, changes: readonly Change[]): void;
 }
+
+const isOutOfService = ({ spec }: Node): boolean =>
+  spec?.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') ?? false;
 
 export function createDeparturesOracle(
   report: Report, containers: Pick<ContainersOracle, 'homeOf'>, nameOf: (peer: PeerId) => string,
@@ -38,7 +41,7 @@ export function createDeparturesOracle(
         const home = containers.homeOf(pod.metadata.uid);
         if (home === null || (seen === null && !isFarewell(command, pod))) continue;
         const nodes = versionsSince(history, objectKey(resources.nodes, '', nodeName), seen ?? revision);
-        if (nodes.includes(null)) continue;
+        if (nodes.some((node) => node === null || isOutOfService(node))) continue;
         report('goes-after-its-containers', `${key} ${pod.metadata.uid} goes at ${revision}, and its `
           + `containers live on ${home}`);
       }

@@ -2,10 +2,12 @@
 // For the question whether a pod that waits is right to wait.
 
 import { cpuMilli, memoryBytes } from '../../cluster/objects/quantity.ts';
+import { matchesNodeAffinity } from '../../cluster/objects/node-affinity.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Node, Pod, Taint, Toleration } from '../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
+import { claimsAllow } from './claims.ts';
 import { portsClash } from './hostports.ts';
 import { isOver, isReady } from './phases.ts';
 import { askedBy, askedTogether } from './scheduling.ts';
@@ -13,7 +15,7 @@ import { askedBy, askedTogether } from './scheduling.ts';
 /** The name of a node that this pod fits on as things are; null: there is none. */
 export function feasibleNode(state: State, pod: Pod): string | null {
   const found = list<Node>(state, resources.nodes)
-    .find((node) => isOpenTo(node, pod) && fits(state, node, pod));
+    .find((node) => isOpenTo(node, pod) && claimsAllow(state, pod, node.metadata.name) && fits(state, node, pod));
   return found?.metadata.name ?? null;
 }
 
@@ -32,7 +34,8 @@ export function closedTo({ metadata, spec }: Node, pod: Pod): string | null {
   const taint = spec?.taints?.find(repels);
   if (taint !== undefined) return `has the taint ${taint.key}`;
   const missing = Object.entries(nodeSelector).find(([key, value]) => metadata.labels?.[key] !== value);
-  return missing === undefined ? null : `has no label ${missing.join('=')}`;
+  if (missing !== undefined) return `has no label ${missing.join('=')}`;
+  return matchesNodeAffinity(pod.spec, { metadata }) ? null : 'does not match the node affinity';
 }
 
 /** Kubernetes, "Taints and Tolerations". */

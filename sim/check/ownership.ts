@@ -6,6 +6,8 @@
 import { endOf } from '../../cluster/objects/job.ts';
 import type { Job } from '../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import { storage } from '../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import type { KubeEvent, KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
 import { objectKey, resourceName, splitKey } from '../../cluster/ids.ts';
@@ -60,6 +62,11 @@ export function createOwnershipOracle(
       const job = before as Job;
       return endOf(job) !== null && job.spec.ttlSecondsAfterFinished !== undefined ? 'its time is up' : null;
     }
+    if (before.metadata.labels?.['kube-aggregator.kubernetes.io/automanaged'] !== undefined) return 'the leader registered it';
+    if (resource === storage.volumes) {
+      const { spec, status } = before as PersistentVolume;
+      return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
+    }
     if (resource !== resources.pods) return null;
     if (makesRoom(object as Pod)) return 'it makes room';
     // However long the deletion was on its way: it is of this version of the pod, so it was decided later.
@@ -86,7 +93,9 @@ export function createOwnershipOracle(
   function checkAdoption({ key, object, previous, revision }: Change): void {
     const before = previous === null ? null : controllerOf(previous), now = controllerOf(object);
     if (now === null || previous === null || now.uid === before?.uid) return;
-    if (before !== null) {
+    // A StatefulSet hands a claim to the pod that it scales down, and takes it back if it scales up in time.
+    const isHandOver = splitKey(key).resource === storage.claims && [before?.kind, now.kind].includes('Pod');
+    if (before !== null && !isHandOver) {
       report('adopts-orphans-only',
         `${key} at ${revision} goes from ${before.kind} ${before.uid} to ${now.kind} ${now.uid}`);
     }

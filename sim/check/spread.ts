@@ -4,6 +4,7 @@
 // What always holds: a node counts as open only if it was so ever since the scheduler looked.
 
 import { controllerOf, resources } from '../../cluster/objects/objects.ts';
+import { claimNamesOf } from '../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../cluster/ids.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
@@ -36,7 +37,7 @@ export function createSpreadOracle(
     const { uid, name } = pod.metadata, isKin = (one: Pod): boolean =>
       one.metadata.uid !== uid && controllerOf(one)?.uid === owner;
     const here = podsOnNode(state, nodeOf(pod)).filter((one) => !isOver(one) && isKin(one)).length;
-    if (here < together) return;
+    if (here < together || claimNamesOf(pod).length > 0) return;
     const around = places.waited(seen);
     // Where those were thought to be nobody knows.
     if (around.some((one) => !one.placed && isKin(one.pod))) return;

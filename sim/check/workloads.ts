@@ -5,6 +5,7 @@
 import type { Entry } from '../../cluster/protocol/log.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Applied, Command } from '../../cluster/state/types.ts';
+import { checkClaims } from './claims.ts';
 import type { History } from './history.ts';
 import type { Report } from './oracle.ts';
 import { createOutagesOracle } from './outages.ts';
@@ -34,6 +35,7 @@ export function createWorkloadsOracle(
     wrote(entries) { for (const entry of entries) outages.wrote(entry); },
     applied(seen, state, entry, { fence, ops }, { changes }) {
       places.took(changes);
+      checkClaims(report, state, changes);
       outages.applied(seen, state, entry, changes);
       told.applied(fence !== undefined, state, changes);
       checkSubnets(changes);

@@ -132,7 +132,7 @@ function faultShapes(peers: number): FaultShapes {
   const faultyRuntime: Shape<typeof noFaults> = {
     pullMsMax: duration, callMsMax: duration, pullFails: perThousand, sandboxFails: perThousand,
     createFails: perThousand, startFails: perThousand, crashes: perThousand, crashMsMax: duration,
-    eventsLost: perThousand,
+    eventsLost: perThousand, removeFails: perThousand,
   };
   return {
     'partition': { a: some, b: some, direction },

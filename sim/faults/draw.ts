@@ -263,7 +263,7 @@ function drawRuntimeFaults(random: Random): Partial<ContainerFaults> {
   return {
     pullMsMax: random.between(1, 20_000), callMsMax: random.between(1, 2_000), pullFails: some(400),
     sandboxFails: some(300), createFails: some(300), startFails: some(300), crashes: some(300),
-    crashMsMax: random.between(100, 20_000), eventsLost: some(300),
+    crashMsMax: random.between(100, 20_000), eventsLost: some(300), removeFails: some(900),
   };
 }
 

@@ -6,10 +6,13 @@ import { gossipMutants } from './gossip.ts';
 import type { Mutant } from './mutant.ts';
 import { networkMutants } from './network.ts';
 import { raftMutants } from './raft.ts';
+import { retryMutants } from './retries.ts';
 import { schedulerMutants } from './scheduler.ts';
+import { workloadMutants } from './workloads.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
+  ...workloadMutants, ...retryMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -39,6 +39,8 @@ export interface ContainerFaults {
   readonly crashMsMax: number;
   /** An event that should have told of a change is lost; `list` still tells. */
   readonly eventsLost: number;
+  /** Removing a container or sandbox fails, as when its file system is busy. */
+  readonly removeFails?: number;
 }
 
 export const noFaults: ContainerFaults = {
@@ -180,6 +182,10 @@ export function createSimHost(options: SimHostOptions): SimHost {
   }
 
   function perform(runtimeCall: RuntimeCall, answer: Answer): void {
+    const removes = runtimeCall.call === 'remove-container' || runtimeCall.call === 'remove-sandbox';
+    if (removes && strikes('remove-fails', runtimeCall.id, faults.removeFails ?? 0)) {
+      return answer({ failure: { reason: 'RuntimeUnavailable', message: 'device or resource busy', retry: true } });
+    }
     switch (runtimeCall.call) {
       case 'pull': return pull(runtimeCall.image, answer);
       case 'image': {

@@ -16,8 +16,8 @@ export interface Call {
   readonly body?: unknown;
   /** Gives up after so many milliseconds, and is gone: its connection breaks. */
   readonly diesAfterMs?: number;
-  /** Of a PATCH: `merge`, `strategic` or `json`. */
-  readonly patch?: 'merge' | 'strategic' | 'json';
+  /** Of a PATCH: `merge`, `strategic`, `json` or `apply`. */
+  readonly patch?: 'merge' | 'strategic' | 'json' | 'apply';
   /** The peer that is asked, by number; whichever without it. */
   readonly through?: number;
   /** Asks as somebody else, by name. */
@@ -123,7 +123,7 @@ const forgottenMs = 120_000;
 
 const contentTypes = {
   merge: 'application/merge-patch+json', strategic: 'application/strategic-merge-patch+json',
-  json: 'application/json-patch+json',
+  json: 'application/json-patch+json', apply: 'application/apply-patch+yaml',
 } as const;
 
 export function createUserClient(world: World, name: string, random: Random): UserClient {

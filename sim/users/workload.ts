@@ -18,8 +18,11 @@ import { startBookkeeper } from './bookkeeper.ts';
 import { createUserClient } from './client.ts';
 import type { UserClient } from './client.ts';
 import { startCrowd } from './crowd.ts';
+import { startDaemon } from './daemon.ts';
+import { startDatabase } from './database.ts';
 import { startDeployer } from './deployer.ts';
 import { startEvictor } from './evictor.ts';
+import { startExplorer } from './explorer.ts';
 import { startFamily } from './family.ts';
 import { startGuest } from './guest.ts';
 import { startHasty } from './hasty.ts';
@@ -123,6 +126,8 @@ export function startUsers(world: World): readonly string[] {
       ?? client.random.between(1, plan.peers),
   }));
   user('prober', (client) => startProber(client, during));
+  user('database', (client) => startDatabase(client, during));
+  user('explorer', (client) => startExplorer(client, world.report, during));
   user('family', (client) => startFamily(client, { name: 'family', ...during }));
   user('lodger', (client) => startLodger(client, { name: 'lodging', ...during }));
   user('bookkeeper', (client) =>
@@ -143,6 +148,7 @@ export function startUsers(world: World): readonly string[] {
   user('releaser', (client) => startReleaser(client, releases));
   // With one machine to cordon there would be nowhere to go.
   const nodes = world.machines.map(({ name }) => name);
+  user('daemon', (client) => startDaemon(client, nodes, during));
   const watching = { nodes, history: checker.history, report: world.report };
   if (nodes.length > 1) user('operator', (client) => startOperator(client, { ...watching, ...during }));
   user('placer', (client) => startPlacer(client, { nodes, ...during }));

@@ -48,6 +48,7 @@ const script = (name: string, text: string, spec: object = {}): object => ({
   apiVersion: 'batch/v1', kind: 'Job', metadata: { name },
   spec: { ...spec, template: { spec: {
     restartPolicy: 'Never', terminationGracePeriodSeconds: 1,
+    tolerations: [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 }],
     containers: [{ name: 'c', image: 'shoal.dev/host', command: ['sh', '-c', text] }],
   } } },
 });

@@ -1,0 +1,80 @@
+// A user of StatefulSets: scales and updates them, deletes their pods and claims, and recreates the sets.
+// One set has provisioned claims, one competes for too few static volumes, and one has no storage and can move.
+
+import { attempting } from './client.ts';
+import type { Call, UserClient, UserOptions } from './client.ts';
+import { pick } from './pick.ts';
+
+const sets = '/apis/apps/v1/namespaces/default/statefulsets';
+const core = '/api/v1/namespaces/default';
+const volumes = '/api/v1/persistentvolumes';
+const storageClasses = { 'db-local': 'local', 'db-static': '', 'db-memory': null } as const;
+const replicasMax = 3, staticVolumes = 2;
+const accessModes = ['ReadWriteOnce'];
+
+type SetName = keyof typeof storageClasses;
+
+export function startDatabase(client: UserClient, options: UserOptions): void {
+  const { random } = client, attempt = attempting(client, options);
+  const retention = (): object =>
+    ({ whenDeleted: pick(random, ['Retain', 'Delete']), whenScaled: pick(random, ['Retain', 'Delete']) });
+
+  function template(name: SetName): object {
+    const container = {
+      name: 'db', image: `shoal/db:${random.between(1, 3)}`, env: [{ name: 'SIM_IGNORE_TERM', value: '1' }],
+      volumeMounts: storageClasses[name] === null ? [] : [{ name: 'data', mountPath: '/data' }],
+    };
+    // A short toleration gets pods evicted while they still run behind a partition.
+    const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 }];
+    return {
+      metadata: { labels: { database: name } },
+      spec: { terminationGracePeriodSeconds: 2, tolerations, containers: [container] },
+    };
+  }
+
+  function creation(name: SetName): Call {
+    const storageClassName = storageClasses[name];
+    const claim = { accessModes, storageClassName, resources: { requests: { storage: '1Gi' } } };
+    const spec = {
+      replicas: random.between(1, replicasMax),
+      podManagementPolicy: pick(random, ['OrderedReady', 'Parallel']),
+      persistentVolumeClaimRetentionPolicy: retention(),
+      revisionHistoryLimit: 1,
+      selector: { matchLabels: { database: name } },
+      template: template(name),
+      volumeClaimTemplates: storageClassName === null ? [] : [{ metadata: { name: 'data' }, spec: claim }],
+    };
+    return { method: 'POST', path: sets, body: { metadata: { name }, spec } };
+  }
+
+  function change(name: SetName): Call {
+    const patch = (spec: object): Call => ({ method: 'PATCH', patch: 'merge', path: `${sets}/${name}`, body: { spec } });
+    const pod = `${name}-${random.below(replicasMax)}`;
+    const propagation = pick(random, ['Background', 'Foreground', 'Orphan']);
+    return pick<Call>(random, [
+      patch({ replicas: random.between(0, replicasMax) }),
+      patch({ replicas: replicasMax, persistentVolumeClaimRetentionPolicy: retention() }),
+      patch({ template: template(name), updateStrategy: { rollingUpdate: { partition: random.below(2) } } }),
+      { method: 'DELETE', path: `${core}/pods/${pod}` },
+      { method: 'DELETE', path: `${core}/persistentvolumeclaims/data-${pod}` },
+      { method: 'DELETE', path: `${sets}/${name}`, query: `propagationPolicy=${propagation}` },
+    ]);
+  }
+
+  function volumeCreation(name: string): Call {
+    const spec = { accessModes, capacity: { storage: '1Gi' }, nfs: { server: 'files.invalid', path: `/${name}` } };
+    return { method: 'POST', path: volumes, body: { metadata: { name }, spec } };
+  }
+
+  /** Creates an object unless it exists, changes it after a while, and starts over. */
+  function churn(create: () => Call, alter: () => Call): void {
+    attempt(create(), () => client.later(random.between(1_000, 15_000), () => {
+      attempt(alter(), () => client.later(random.below(3_000), () => churn(create, alter)));
+    }));
+  }
+
+  for (const name of Object.keys(storageClasses) as SetName[]) churn(() => creation(name), () => change(name));
+  for (let n = 0; n < staticVolumes; n++) {
+    churn(() => volumeCreation(`share-${n}`), () => ({ method: 'DELETE', path: `${volumes}/share-${n}` }));
+  }
+}
