@@ -261,7 +261,7 @@ export interface Endpoint {
 
 export interface EndpointSlice extends KubeObject {
   readonly addressType: 'IPv4' | 'IPv6' | 'FQDN';
-  readonly endpoints: readonly Endpoint[];
+  readonly endpoints?: readonly Endpoint[];
   readonly ports?: readonly { readonly name?: string; readonly protocol?: 'TCP' | 'UDP';
     readonly port?: number }[];
 }

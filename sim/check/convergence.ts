@@ -266,7 +266,7 @@ function services(state: State): string | null {
     const wanted = readyAddresses(state, namespace, selector);
     const found = list<EndpointSlice>(state, resources.endpointSlices, namespace)
       .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name)
-      .flatMap(({ endpoints }) => endpoints.filter(({ conditions }) => conditions?.ready === true))
+      .flatMap(({ endpoints = [] }) => endpoints.filter(({ conditions }) => conditions?.ready === true))
       .flatMap(({ addresses }) => addresses).sort();
     if (wanted.join() !== found.join()) return `service ${name} has the endpoints ${found}, not ${wanted}`;
   }

@@ -52,7 +52,7 @@ export function createCountsOracle(report: Report): CountsOracle {
 
   function checkEndpoints(seen: number, { key, object, revision }: Change): void {
     const { namespace } = splitKey(key), known = pods.get(namespace);
-    for (const { conditions, targetRef, addresses } of (object as EndpointSlice).endpoints) {
+    for (const { conditions, targetRef, addresses } of (object as EndpointSlice).endpoints ?? []) {
       if (conditions?.ready !== true || targetRef?.uid === undefined) continue;
       const pod = known?.get(targetRef.uid);
       if (pod !== undefined && pod.wellUntil > seen) continue;

@@ -27,6 +27,6 @@ function expectedAddresses(state: State, name: string): ReadonlyMap<string, stri
   if (clusterIP !== 'None') return new Map(clusterIP ? [[clusterIP, undefined]] : []);
   const ready = list<EndpointSlice>(state, resources.endpointSlices, 'default')
     .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name)
-    .flatMap(({ endpoints }) => endpoints.filter(({ conditions }) => conditions?.ready === true));
+    .flatMap(({ endpoints = [] }) => endpoints.filter(({ conditions }) => conditions?.ready === true));
   return new Map(ready.flatMap(({ addresses, nodeName }) => addresses.map((address) => [address, nodeName])));
 }

@@ -51,7 +51,7 @@ export function sharedAddress(
  */
 export function unreadyBackend(state: State, routes: readonly Route[]): string | null {
   const allowed = new Set<string>();
-  for (const { metadata, endpoints } of list<EndpointSlice>(state, resources.endpointSlices)) {
+  for (const { metadata, endpoints = [] } of list<EndpointSlice>(state, resources.endpointSlices)) {
     for (const { addresses, conditions } of endpoints) {
       if (conditions?.ready === false && !(conditions.serving === true && conditions.terminating === true)) continue;
       for (const ip of addresses) allowed.add(`${metadata.namespace}/${metadata.labels?.[serviceNameLabel]} ${ip}`);

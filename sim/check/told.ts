@@ -112,7 +112,7 @@ const toldBy = (object: KubeObject): string => ((object as Endpoints).subsets ??
 const offeredBy = (state: State, namespace: string, service: string): string =>
   list<EndpointSlice>(state, resources.endpointSlices, namespace)
     .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === service)
-    .flatMap(({ endpoints }) => endpoints.filter(({ conditions }) => conditions?.ready !== false))
+    .flatMap(({ endpoints = [] }) => endpoints.filter(({ conditions }) => conditions?.ready !== false))
     .flatMap(({ addresses }) => addresses).sort().join();
 
 /** Something that the budget counts may be different now. */

@@ -164,5 +164,5 @@ function podsOf(state: State, set: ReplicaSet): readonly string[] {
 function readyBehind(state: State, { metadata: { name, namespace = '' } }: Service): number {
   return list<EndpointSlice>(state, resources.endpointSlices, namespace)
     .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name)
-    .flatMap(({ endpoints }) => endpoints.filter(({ conditions }) => conditions?.ready === true)).length;
+    .flatMap(({ endpoints = [] }) => endpoints.filter(({ conditions }) => conditions?.ready === true)).length;
 }

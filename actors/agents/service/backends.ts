@@ -16,7 +16,7 @@ export type Preference = (candidate: Candidate) => boolean;
 /** Sorted by address and port, without duplicates. */
 export function candidatesOf(port: ServicePort, slices: readonly EndpointSlice[]): readonly Candidate[] {
   const found = new Map<string, Candidate>();
-  for (const { endpoints, ports = [] } of slices) {
+  for (const { endpoints = [], ports = [] } of slices) {
     const target = ports.find(({ name = '', protocol = 'TCP' }) =>
       name === (port.name ?? '') && protocol === (port.protocol ?? 'TCP'))?.port;
     if (target === undefined) continue;

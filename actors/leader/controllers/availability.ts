@@ -109,7 +109,7 @@ function checked(state: State, aggregated: Aggregated): Condition | Callout {
     ?? unavailable('FailedDiscoveryCheck', `no endpoints available for service ${JSON.stringify(name)}`);
 }
 
-const isReady = ({ endpoints, ports = [] }: EndpointSlice, portName: string): boolean =>
+const isReady = ({ endpoints = [], ports = [] }: EndpointSlice, portName: string): boolean =>
   endpoints.some(({ conditions }) => conditions?.ready !== false)
   && ports.some(({ name = '', port }) => name === portName && port !== undefined);
 

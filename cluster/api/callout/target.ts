@@ -64,7 +64,7 @@ export function serviceTarget(state: State, namespace: string, name: string, por
 
 function endpointsOf(state: State, namespace: string, name: string, portName: string): readonly Address[] {
   const found = new Map<string, Address>();
-  for (const { metadata, endpoints, ports = [] } of
+  for (const { metadata, endpoints = [], ports = [] } of
     list<EndpointSlice>(state, resources.endpointSlices, namespace)) {
     if (metadata.labels?.[serviceNameLabel] !== name) continue;
     const port = ports.find((each) => (each.name ?? '') === portName)?.port;

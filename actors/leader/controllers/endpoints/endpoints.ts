@@ -106,7 +106,7 @@ interface Group {
 function subsetsOf(slices: readonly EndpointSlice[]): { subsets: readonly Subset[]; cut: boolean } {
   const groups = new Map<string, Group>();
   for (const slice of slices) {
-    if (slice.endpoints.length === 0) continue;
+    if (slice.endpoints === undefined || slice.endpoints.length === 0) continue;
     const ports = portsOf(slice), text = canonicalText(ports);
     const group = groups.get(text) ?? { ports, ready: [], other: [] };
     groups.set(text, group);

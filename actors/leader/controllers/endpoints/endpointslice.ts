@@ -178,7 +178,7 @@ function planSlices(
 
 /** The slice's endpoints that are still wanted, as they are now, in their order; takes them off the list. */
 function keep(slice: EndpointSlice, wanted: Map<string, Endpoint>): Endpoint[] {
-  return slice.endpoints.flatMap((old) => {
+  return (slice.endpoints ?? []).flatMap((old) => {
     const now = wanted.get(identity(old));
     wanted.delete(identity(old));
     return now === undefined ? [] : [now];

@@ -115,7 +115,7 @@ function nodeAddresses(state: State, service: Service, all: readonly Node[]): re
   let nodes = all.filter((node) => owningPeer(node) !== null && node.metadata.labels?.[excludeLabel] === undefined
     && conditionOf(node.status?.conditions, 'Ready')?.status === 'True');
   if (service.spec.externalTrafficPolicy === 'Local') {
-    const endpoints = slicesOfService(state, service).flatMap((slice) => slice.endpoints);
+    const endpoints = slicesOfService(state, service).flatMap((slice) => slice.endpoints ?? []);
     const ready = endpoints.filter(({ conditions }) => conditions?.ready !== false);
     const names = new Set(ready.map(({ nodeName }) => nodeName));
     const serving = nodes.filter(({ metadata }) => names.has(metadata.name));
