@@ -15,6 +15,7 @@ export interface ServiceSources {
   readonly runtime: Pick<RuntimeCalls, 'call'>;
   readonly host: HostServices;
   readonly callouts: Callouts;
+  readonly usage: NonNullable<PeerServices['usage']>;
   isStale(): boolean;
 }
 
@@ -36,6 +37,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     newUid: () => uuid(core.random),
     submit: replication.commands.submit,
     runtime: runtime.call,
+    usage: sources.usage,
     traffic: (routes) => core.ports.traffic.apply(routes),
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
     trace: core.trace,

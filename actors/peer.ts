@@ -103,6 +103,7 @@ export function createPeer(
   const calls = { runtime: createRuntimeCalls(core), host: createHostCalls(core), callouts: createCallouts(core) };
   const services = createServices(core, timers.actorClock, {
     replication, membership, ...calls, isStale: () => phaseNow() !== 'running',
+    usage: (wanted, done): void => api.usages.find(wanted, done),
   });
   const founding = createFounding(core, services);
   const agents = createAgents(services, replication.gossip.beatNow);

@@ -10,7 +10,7 @@ import type { Random } from '../cluster/random.ts';
 import type { Op, Outcome, Refusal } from '../cluster/state/types.ts';
 import type { State } from '../cluster/state/state.ts';
 import type { Beat, Liveness } from '../cluster/protocol/gossip.ts';
-import type { RuntimeUsage } from '../cluster/usage.ts';
+import type { RuntimeUsage, UsageFound, UsageWanted } from '../cluster/usage.ts';
 import type { Callouts } from './core/callouts.ts';
 import type { ActorClock, NodeCapacity } from './core/core.ts';
 
@@ -74,6 +74,8 @@ export interface PeerServices {
   traffic(routes: readonly Route[]): void;
   /** The optional ports to this node's operating system. */
   readonly host?: HostServices;
+  /** Measures CPU and memory on these nodes. A node that doesn't answer in time is left out. */
+  usage?(wanted: UsageWanted, done: (found: UsageFound) => void): void;
   /** Calls to webhooks and aggregated APIs; left out where nobody is called. */
   readonly callouts?: Pick<Callouts, 'ask' | 'close'>;
   /** What gossip knows of a member; a `stranger` is none by the log: it was taken out, or never let in. */

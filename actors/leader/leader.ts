@@ -7,6 +7,7 @@
 import type { PeerId, Term } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { apiServicesController } from './controllers/apiservices.ts';
+import { createAutoscalerController } from './controllers/autoscaler/controller.ts';
 import { availabilityController } from './controllers/availability.ts';
 import { bootstrapController } from './controllers/bootstrap.ts';
 import { certificatesController } from './controllers/certificates.ts';
@@ -32,7 +33,7 @@ import { nodeSubnetsController } from './controllers/network/node-subnets.ts';
 import { priorityClassesController } from './controllers/priority-classes.ts';
 import { quotaController } from './controllers/quota.ts';
 import { policyStatusController } from './controllers/policy-status.ts';
-import { replicaSetController } from './controllers/replicaset.ts';
+import { replicaSetController, replicationController } from './controllers/replicaset.ts';
 import { aggregationController, defaultRolesController } from './controllers/roles.ts';
 import { rootCaController } from './controllers/root-ca.ts';
 import { serviceAccountController } from './controllers/serviceaccount.ts';
@@ -91,6 +92,7 @@ const definitions: readonly ControllerDefinition[] = [
   certificatesController,
   deploymentController,
   replicaSetController,
+  replicationController,
   daemonSetController,
   statefulSetController,
   volumeClaimController,
@@ -116,7 +118,11 @@ const definitions: readonly ControllerDefinition[] = [
 export function createLeaderActors(services: PeerServices, term: Term): LeaderActors {
   const nodes = createNodeActors(services, term);
   const scheduler = createScheduler(services, term);
-  const stateful = [createEvictionController(services), createRebalancer(services, scheduler.predict)];
+  const stateful = [
+    createEvictionController(services),
+    createRebalancer(services, scheduler.predict),
+    createAutoscalerController(services),
+  ];
   const running = [...definitions, ...stateful].map((definition) => {
     const recorder = createRecorder(services, definition.component);
     return { recorder, controller: createController(services, term, recorder, definition) };

@@ -30,7 +30,7 @@ import { createWatches } from './watches.ts';
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
   readonly flows: Pick<Flows, 'message' | 'container'>;
-  readonly usages: Pick<Usages, 'message'>;
+  readonly usages: Pick<Usages, 'message' | 'find'>;
   readonly proxies: Pick<Proxies, 'event'>;
   client(event: ClientsEvent): void;
   applied(applied: readonly Applied[]): void;

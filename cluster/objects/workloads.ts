@@ -7,6 +7,7 @@ import type { Condition, KubeObject, LabelSelector, ObjectMeta, PodTemplateSpec 
 export const workloads = {
   statefulSets: resourceName('apps/statefulsets'),
   daemonSets: resourceName('apps/daemonsets'),
+  replicationControllers: resourceName('core/replicationcontrollers'),
   revisions: resourceName('apps/controllerrevisions'),
 } as const;
 

@@ -180,7 +180,7 @@ function jobs(view: ConvergenceView, state: State): string | null {
 function isThere(state: State, uid: string): boolean {
   const owners = [
     resources.deployments, resources.replicaSets, resources.services, resources.configMaps, resources.jobs,
-    setKinds.statefulSets, setKinds.daemonSets,
+    setKinds.statefulSets, setKinds.daemonSets, setKinds.replicationControllers,
   ];
   return owners.some((resource) => list(state, resource).some(({ metadata }) => metadata.uid === uid));
 }

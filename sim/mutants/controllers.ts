@@ -96,12 +96,12 @@ const controllers: readonly Mutant[] = [
     edits: [{
       file: 'actors/leader/controllers/replicaset.ts',
       find: `  if (!sameContent(set.status ?? {}, status)) {
-    steps.push({ ops: [updateOp(resources.replicaSets, set, { ...set, status })] });`,
+    steps.push({ ops: [updateOp(resource, set, { ...set, status })] });`,
       replace: `  const foreignName = 'deployment.kubernetes.io/revision';
   const { [foreignName]: foreign, ...annotations } = set.metadata.annotations ?? {};
   if (foreign !== undefined || !sameContent(set.status ?? {}, status)) {
     const metadata = { ...set.metadata, annotations };
-    steps.push({ ops: [updateOp(resources.replicaSets, set, { ...set, metadata, status })] });`,
+    steps.push({ ops: [updateOp(resource, set, { ...set, metadata, status })] });`,
     }],
     // Such a run is full of their writes.
     draw: { peers: 1, minutes: 0.5, classes: ['crash'] },

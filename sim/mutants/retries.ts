@@ -16,4 +16,14 @@ export const retryMutants: readonly Mutant[] = [
     edits: [{ file: 'actors/agents/kubelet/orphans.ts', find: 'if (failed) underWay.delete(uid);', replace: 'if (failed) return;' }],
     draw: { classes: ['runtime', 'crash'], users: ['hasty', 'replacer'] },
   },
+  {
+    name: 'failed-init-counts', area: 'controllers', oracle: 'init-first',
+    what: 'an init container that fails counts as done',
+    edits: [{
+      file: 'actors/agents/pod/container-order.ts',
+      find: 'return view.finished && runInSandbox(group, container)?.fact.exitCode === 0;',
+      replace: "return runInSandbox(group, container)?.fact.state === 'exited';",
+    }],
+    draw: { classes: ['links'], users: ['prober'], chaosOnly: true },
+  },
 ];

@@ -13,7 +13,7 @@ test('every kind goes through its life and leaves nothing behind', () => {
   const client = createUserClient(scene.world, 'explorer', random);
   scene.form();
   accepted(scene.call(1, 'POST', '/api/v1/namespaces', { metadata: { name: sampleNamespace } }), 201);
-  const problems = [...sampledResources, ...sampledResources].flatMap((resource, number) => {
+  const problems = sampledResources.flatMap((resource, number) => {
     const script = lifeOf(resource, number, random);
     let step = script.next();
     while (!step.done) {

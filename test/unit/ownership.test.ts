@@ -1,4 +1,4 @@
-// Unusual owners: cycles, and adopted ReplicaSets with very large revisions.
+// Unusual owners: cycles, ReplicationControllers, and adopted ReplicaSets with very large revisions.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -20,6 +20,13 @@ for (const [names, deleted] of [['abc', 'a'], ['abc', 'abc'], ['ab', 'b'], ['a',
   });
 }
 
+test('an Event can be deleted in the foreground', () => {
+  const cluster = createCluster(1);
+  cluster.create({ apiVersion: 'v1', kind: 'Event', metadata: { name: 'note' }, involvedObject: {} });
+  cluster.remove('events', 'note', { foreground: true });
+  assert.is(cluster.get('events', 'note'), null);
+});
+
 test('revisions count exactly beyond 2^53', () => {
   const cluster = createCluster(1), revision = 'deployment.kubernetes.io/revision';
   const metadata = { name: 'old', labels: { app: 'web' }, annotations: { [revision]: '3546343826724305832' } };
@@ -28,6 +35,20 @@ test('revisions count exactly beyond 2^53', () => {
     cluster.patch('deployments', 'web', withImage(image));
     assert.is(cluster.get('deployments', 'web').metadata.annotations[revision], expected);
   }
+});
+
+test('a ReplicationController adopts and releases pods by its plain selector', () => {
+  const cluster = createCluster(1), { metadata, spec: { template } } = workload('ReplicaSet', 'web');
+  const owners = () => cluster.all('pods').map((pod) => pod.metadata.ownerReferences?.[0].kind ?? 'none');
+  const kind = 'ReplicationController';
+  cluster.create(barePod('other'), { ...barePod(''), metadata: { name: 'stray', labels: { app: 'web' } } });
+  cluster.create({ apiVersion: 'v1', kind, metadata, spec: { replicas: 2, template } });
+  assert.equal(owners(), ['none', kind, kind]);
+  cluster.patch('pods', 'stray', { metadata: { labels: null } });
+  cluster.kubelet();
+  assert.equal(owners(), ['none', 'none', kind, kind]);
+  assert.is(cluster.get('rc', 'web').status.readyReplicas, 2);
+  cluster.assertQuiet();
 });
 
 test.run();

@@ -57,6 +57,10 @@ function heldBy<T extends KubeObject>(object: T, finalizer: string): T {
 
 interface Selecting extends KubeObject { readonly spec: { readonly selector: LabelSelector } }
 
+/** A ReplicationController's selector is a plain map of labels. */
+export const selectorOf = ({ kind, spec: { selector } }: Selecting): LabelSelector =>
+  kind === 'ReplicationController' ? { matchLabels: selector as Record<string, string> } : selector;
+
 /** The keys of the owners of one kind that a change concerns: of their own, or of a pod that is theirs. */
 export function ownersOf(
   state: State, { key, object, previous }: Change, owners: ResourceName, kind: string,
@@ -71,7 +75,7 @@ export function ownersOf(
   if (controllerOf(object) !== null) return [...new Set(owned)];
   // An orphan: whoever's selector matches may adopt it.
   const adopters = list<Selecting>(state, owners, namespace)
-    .filter(({ spec }) => matchesSelector(spec.selector, object.metadata.labels))
+    .filter((owner) => matchesSelector(selectorOf(owner), object.metadata.labels))
     .map((owner) => keyOf(owners, owner));
   return [...new Set([...owned, ...adopters])];
 }

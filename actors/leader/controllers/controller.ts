@@ -72,6 +72,8 @@ export interface ReconcileContext {
   readonly answers?: Answers;
   /** Some were asked for this key already. */
   readonly asked?: boolean;
+  /** Queues this key again. For a later callback that brings something which is not in the state. */
+  wake?(): void;
 }
 
 export interface ControllerDefinition {
@@ -292,6 +294,7 @@ function createWorker(
     const { steps, requeueAfterMs, notes = [] } = definition.reconcile(services.state(), key, {
       nowWallMs, newUid: uid, suffix: nextSuffix, refusal: context.refusals[key] ?? null,
       ...callouts === undefined || answers === undefined ? {} : { answers }, asked: thinking.rounds > 0,
+      wake: () => send({ type: 'keys', keys: [key] }),
     });
     const calls = steps.flatMap(callsOf);
     if (calls.length > 0 && callouts !== undefined) {

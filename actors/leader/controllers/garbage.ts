@@ -41,7 +41,7 @@ const matters = (object: KubeObject): boolean =>
   (object.metadata.ownerReferences?.length ?? 0) > 0 || (object.metadata.finalizers?.length ?? 0) > 0;
 
 function concerned(state: State, { type, key, object, previous }: Change): readonly string[] {
-  if (splitKey(key).resource === resources.events) return [];
+  if (splitKey(key).resource === resources.events && !matters(object)) return [];
   const keys: string[] = type !== 'DELETED' && matters(object) ? [key] : [];
   const now = type === 'DELETED' || waits(object);
   if (now && (previous === null || type === 'DELETED' || !waits(previous))) {

@@ -5,6 +5,7 @@
 // `replicaSetBurstMax`; pods that are over or on their way out do not count as replicas.
 
 import { isReady, withCondition } from '../../../cluster/objects/conditions.ts';
+import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
@@ -12,12 +13,13 @@ import { withFastFailover } from '../../../cluster/objects/outages.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { workloads } from '../../../cluster/objects/workloads.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { claimable, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsOf } from '../../../cluster/state/timings.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
-import { claim, ownersOf } from './claim.ts';
+import { claim, ownersOf, selectorOf } from './claim.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from './controller.ts';
 import { creations, deletions } from './pod-creation.ts';
@@ -25,6 +27,7 @@ import type { Creation } from './pod-creation.ts';
 import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/pod-state.ts';
 import { podFromTemplate } from './pod-template.ts';
 import { rejectionWaitMs } from './replacement.ts';
+import { keysOfAll } from './steps.ts';
 
 export const replicaSetController: ControllerDefinition = {
   name: 'replicaset',
@@ -35,11 +38,21 @@ export const replicaSetController: ControllerDefinition = {
   reconcile: reconcileReplicaSet,
 };
 
+/** A ReplicationController is a ReplicaSet with a simpler selector. */
+export const replicationController: ControllerDefinition = {
+  name: 'replicationmanager',
+  component: 'replication-controller',
+  keysOf: (state, change) => ownersOf(state, change, workloads.replicationControllers, 'ReplicationController'),
+  allKeys: (state) => keysOfAll(state, workloads.replicationControllers),
+  reconcile: reconcileReplicaSet,
+};
+
 export function reconcileReplicaSet(state: State, key: string, context: ReconcileContext): Reconciliation {
   const set = get<ReplicaSet>(state, key as ObjectKey);
   if (set === null) return nothing;
+  const { resource } = splitKey(key as ObjectKey);
   const candidates = claimable<Pod>(state, resources.pods, set), near = candidates.filter(isActive);
-  const claimed = claim(set, set.spec.selector, near, resources.pods);
+  const claimed = claim(set, selectorOf(set), near, resources.pods);
   const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops }] : [];
   const pods = claimed.own;
   const surplus = pods.length - (set.spec.replicas ?? 1);
@@ -57,7 +70,7 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   if (steps.length > 0 && context.refusal === null) return { steps };
   const status = statusOf(set, pods, surplus, context);
   if (!sameContent(set.status ?? {}, status)) {
-    steps.push({ ops: [updateOp(resources.replicaSets, set, { ...set, status })] });
+    steps.push({ ops: [updateOp(resource, set, { ...set, status })] });
   }
   if (steps.length > 0) return { steps };
   const waits = pods.map((pod) => availableInMs(pod, set.spec.minReadySeconds ?? 0, context.nowWallMs) ?? 0)
@@ -67,10 +80,9 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
 
 // ── making and deleting pods ─────────────────────────────────────────────────────────────────────────────
 
-const user = controllerUser('replicaset-controller');
-
 const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
-  owner: set, template: set.spec.template, user,
+  owner: set, template: set.spec.template,
+  user: controllerUser(set.kind === 'ReplicaSet' ? 'replicaset-controller' : 'replication-controller'),
   newPod: () => withFastFailover(
     podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds),
 });

@@ -1,7 +1,8 @@
-// HorizontalPodAutoscaler, in autoscaling/v2 (which is stored) and autoscaling/v1 (a view of it). Nothing in
-// Shoal acts on them yet. Source: Kubernetes, pkg/apis/autoscaling/validation, v2 defaults,
+// HorizontalPodAutoscaler, in autoscaling/v2 (which is stored) and autoscaling/v1 (a view of it).
+// Source: Kubernetes, pkg/apis/autoscaling/validation, v2 defaults,
 // printHorizontalPodAutoscaler.
 
+import { defaultScaleDown, defaultScaleUp, sourceFields } from '../../objects/autoscaler.ts';
 import { canonicalQuantity, compareQuantities } from '../../objects/quantity.ts';
 import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject } from '../../objects/types.ts';
@@ -24,10 +25,7 @@ function targets(one: KubeObject): string {
   return all.length > 2 ? `${all.slice(0, 2).join(', ')} + ${all.length - 2} more...` : all.join(', ');
 }
 
-const sourceNames: Readonly<Record<string, string>> = {
-  ContainerResource: 'containerResource', External: 'external', Object: 'object', Pods: 'pods',
-  Resource: 'resource',
-};
+const sourceNames: Readonly<Record<string, string>> = sourceFields;
 
 function target(metric: unknown, status: unknown): string {
   const type = textAt(metric, 'type');
@@ -67,13 +65,6 @@ const columns: readonly Column[] = [
 const defaultMetrics = [{
   type: 'Resource', resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 80 } },
 }];
-const up = {
-  stabilizationWindowSeconds: 0, selectPolicy: 'Max',
-  policies: [
-    { type: 'Pods', value: 4, periodSeconds: 15 }, { type: 'Percent', value: 100, periodSeconds: 15 },
-  ],
-};
-const down = { selectPolicy: 'Max', policies: [{ type: 'Percent', value: 100, periodSeconds: 15 }] };
 
 function defaults(one: KubeObject): KubeObject {
   let out = filled(one, { 'spec.minReplicas': 1 });
@@ -86,8 +77,8 @@ function defaults(one: KubeObject): KubeObject {
     return { ...preset, ...Object.fromEntries(own) };
   };
   return withAt(out, 'spec.behavior', {
-    ...fieldsOf(behavior), scaleUp: rules(at(behavior, 'scaleUp'), up),
-    scaleDown: rules(at(behavior, 'scaleDown'), down),
+    ...fieldsOf(behavior), scaleUp: rules(at(behavior, 'scaleUp'), defaultScaleUp),
+    scaleDown: rules(at(behavior, 'scaleDown'), defaultScaleDown),
   });
 }
 

@@ -68,8 +68,6 @@ export const refusedInLeaseSpec: readonly Refused[] = [
 
 /** Kinds that are stored and served, and on which nothing acts yet: whoever makes one is told. */
 const idle: ReadonlySet<string> = new Set([
-  '/ReplicationController',
-  'autoscaling/HorizontalPodAutoscaler',
   'resource.k8s.io/ResourceClaim',
 ]);
 

@@ -1,0 +1,60 @@
+// The object that an autoscaler scales: any kind with a scale subresource.
+
+import { registryOf } from '../../../../cluster/api/routing/registry.ts';
+import { nameOfResource } from '../../../../cluster/api/routing/route.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
+import { autoscalers } from '../../../../cluster/objects/autoscaler.ts';
+import type { Autoscaler } from '../../../../cluster/objects/autoscaler.ts';
+import type { Op } from '../../../../cluster/objects/commands.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { isActive } from '../../../../cluster/objects/pod-state.ts';
+import { matchesRequirements, parseLabelSelector } from '../../../../cluster/objects/selector.ts';
+import type { Condition, Pod } from '../../../../cluster/objects/types.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Workload } from './replicas.ts';
+
+export interface Target extends Workload {
+  /** The write that sets the replica count, or why the target's schema forbids it. */
+  scaleTo(replicas: number): Op | string;
+}
+
+/** The target, or the condition that says why it can't be scaled. */
+export function targetOf(state: State, autoscaler: Autoscaler): Target | Condition {
+  const { apiVersion = 'v1', kind, name } = autoscaler.spec.scaleTargetRef;
+  const { namespace = '' } = autoscaler.metadata;
+  const registry = registryOf(state), named = registry.byKind(apiVersion, kind);
+  if (named === null) return unreadable(`no matches for kind "${kind}" in version "${apiVersion}"`);
+  const object = get(state, objectKey(nameOfResource(named), namespace, name));
+  if (object === null) return unreadable(`${named.resource} "${name}" not found`);
+  // A custom object may be stored in another version, with other paths.
+  const resource = registry.byKind(object.apiVersion, kind) ?? named, { scale } = resource;
+  if (scale === undefined) return unreadable(`${named.resource} has no scale subresource`);
+
+  const selector = scale.selector(object), parsed = parseLabelSelector(selector);
+  if (selector === '' || !parsed.ok) return inactive('InvalidSelector', "the HPA target's scale is missing a selector");
+  const rival = list<Autoscaler>(state, autoscalers, namespace).find(({ metadata, spec: { scaleTargetRef } }) =>
+    metadata.uid !== autoscaler.metadata.uid && scaleTargetRef.kind === kind && scaleTargetRef.name === name);
+  if (rival !== undefined) {
+    return inactive('AmbiguousSelector', `the HPA ${rival.metadata.name} has the same target; delete one of the two`);
+  }
+  return {
+    autoscaler, selector,
+    replicas: scale.specReplicas(object),
+    pods: list<Pod>(state, resources.pods, namespace)
+      .filter((pod) => isActive(pod) && matchesRequirements(parsed.value, pod.metadata.labels)),
+    scaleTo(replicas) {
+      const next = withAt(scale.withReplicas(object, replicas), 'metadata.generation', (object.metadata.generation ?? 0) + 1);
+      return resource.validate(next, object)[0]?.message ?? updateOp(nameOfResource(named), object, next);
+    },
+  };
+}
+
+const unreadable = (why: string): Condition => ({
+  type: 'AbleToScale', status: 'False', reason: 'FailedGetScale',
+  message: `the HPA controller was unable to get the target's current scale: ${why}`,
+});
+
+export const inactive = (reason: string, message: string): Condition =>
+  ({ type: 'ScalingActive', status: 'False', reason, message });
