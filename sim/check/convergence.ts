@@ -5,7 +5,7 @@
 import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../cluster/objects/job.ts';
 import type { Job } from '../../cluster/objects/job.ts';
-import { resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
+import { controllerOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
 } from '../../cluster/objects/types.ts';
@@ -241,6 +241,8 @@ function pods(view: ConvergenceView, state: State): string | null {
     const { name, deletionTimestamp } = pod.metadata;
     const { phase = 'Pending', conditions = [] } = pod.status ?? {};
     if (isStranded(view, pod)) continue;
+    // A daemon is never evicted for an outage.
+    if (view.lost.includes(pod.spec.nodeName ?? '') && controllerOf(pod)?.kind === 'DaemonSet') continue;
     if (deletionTimestamp !== undefined) return `pod ${name} is being deleted`;
     if ((pod.spec.nodeName ?? '') === '' || isOver(pod)) continue;
     if (phase !== 'Running') return `pod ${name} is ${phase} on ${pod.spec.nodeName}: ${waitingReason(pod)}`;
