@@ -1,8 +1,7 @@
-# Three replicas look safe, but they prefer the one node with an SSD, so they all fail together.
+# Three replicas look safe, but the scheduler avoids the spot nodes, so all three land on node-1.
 nodes:
-  - {name: node-1}
-  - {name: node-2, labels: {disk: ssd}}
-  - {name: node-3}
+  - {name: node, count: 1}
+  - {name: spot, count: 2, taints: [{key: spot, effect: PreferNoSchedule}]}
 images: [{startup: 10s}]
 manifests:
   - apiVersion: apps/v1
@@ -14,8 +13,4 @@ manifests:
       template:
         metadata: {labels: {app: web}}
         spec:
-          affinity:
-            nodeAffinity:
-              preferredDuringSchedulingIgnoredDuringExecution:
-                - {weight: 100, preference: {matchExpressions: [{key: disk, operator: In, values: [ssd]}]}}
           containers: [{name: web, image: nginx}]

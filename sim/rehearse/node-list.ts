@@ -1,7 +1,7 @@
 // The value of `shoal rehearse --nodes`: a number, or a file of Node objects as `kubectl get nodes -o yaml` prints it.
 
 import { z } from 'zod';
-import { taintNotReady, taintUnreachable } from '../../actors/leader/node/lifecycle.ts';
+import { isOutageKey } from '../../cluster/objects/outages.ts';
 import { check } from '../scenario/file.ts';
 import { collectManifests } from '../scenario/manifests.ts';
 import { nodeGroup } from '../scenario/nodes.ts';
@@ -24,7 +24,7 @@ export function readNodeList(given: string): ScenarioInput['nodes'] {
     const { cpu, memory, pods = '110', ...resources } = status.allocatable;
     return {
       ...metadata, cpu, memory, resources, pods: Number(pods),
-      taints: spec.taints.filter(({ key }) => key !== taintNotReady && key !== taintUnreachable),
+      taints: spec.taints.filter(({ key }) => !isOutageKey(key)),
     };
   });
 }

@@ -108,7 +108,7 @@ function improvements({ trials, afterFixes }: Rehearsal): string[] {
   const changes = ranked(afterFixes).flatMap((application) => {
     const before = impactsOn(application.id, trials)[0]?.outcome, after = application.impacts[0]?.outcome;
     if (Math.max(severity(before), severity(after)) < weakFrom && !isDown(application)) return [];
-    return `${application.name}: ${verdictOf(application, after)} at worst`;
+    return `${application.name}: ${isDown(application) ? 'has no ready replica' : `${verdict(after)} at worst`}`;
   });
   const losses = quorumLosses(afterFixes).map((title) => `The quorum is still lost when ${title}.`);
   return [...changes, ...losses, afterFixes.survives ? headline(afterFixes) : 'Some weaknesses remain.'];

@@ -81,7 +81,8 @@ export function takeSnapshot(
 }
 
 function membershipOf(inventory: Inventory): Pick<Snapshot, 'nodes' | 'voters' | 'down'> {
-  const found = ofKind<Node>(inventory, 'Node');
+  // Oldest first, because the first nodes to join are the likeliest voters.
+  const found = ofKind<Node>(inventory, 'Node').sort((a, b) => inventory.members !== null ? 0 : createdMs(a) - createdMs(b));
   if (found.length === 0 || found.length > limits.membersMax) {
     throw new BadInput(`a rehearsal needs 1 to ${limits.membersMax} nodes, but the cluster has ${found.length}`);
   }
@@ -95,6 +96,8 @@ function membershipOf(inventory: Inventory): Pick<Snapshot, 'nodes' | 'voters' |
   }
   return { nodes, voters, down };
 }
+
+const createdMs = ({ metadata }: Node): number => Date.parse(metadata.creationTimestamp);
 
 function describeNode({ metadata: { name, labels = {} }, spec, status }: Node): ScenarioNode {
   const derived = [taintNotReady, taintUnreachable, taintUnschedulable];

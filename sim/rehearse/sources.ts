@@ -28,7 +28,7 @@ export async function fromInventory(inventory: Inventory, scheduler: SchedulerSp
     .filter(({ spec, status }) => (status?.updatedReplicas ?? 0) < (spec.replicas ?? 1));
   const assumptions = [
     ...inventory.members !== null ? [] : [
-      `The server didn't name its voters, so it is simulated as a Shoal cluster in which ${snapshot.voters.join(', ')} vote.`,
+      `Assumed voters: ${snapshot.voters.join(', ')}. Only an administrator of a Shoal cluster can read the real ones.`,
     ],
     ...scheduler === undefined ? ['The peers use the default scheduling policy; if not, pass --scheduler-policy.'] : [],
     ...listing('These nodes are not Ready, and count as dead', snapshot.down),

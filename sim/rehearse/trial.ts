@@ -72,10 +72,10 @@ export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
 function evictionDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
   if (kind === 'drain' || cluster.leader() === undefined) return 0;
   const state = cluster.state();
-  const { nodeGraceSeconds, tolerationSeconds } = timingsOf(state);
+  const { nodeGraceSeconds, tolerationSeconds, evictionIntervalSeconds } = timingsOf(state);
   const longest = nodes.flatMap((node) => podsOnNode(state, node))
     .filter((pod) => isActive(pod) && applicationOf(state, pod) !== null)
     .flatMap(({ spec }) => spec.tolerations ?? [])
     .reduce((most, toleration) => Math.max(most, toleration.tolerationSeconds ?? 0), tolerationSeconds);
-  return (nodeGraceSeconds + longest) * 1000;
+  return (nodeGraceSeconds + longest + evictionIntervalSeconds * (nodes.length - 1)) * 1000;
 }

@@ -1,6 +1,7 @@
 // Applies manifests to a simulated cluster through its API, as `kubectl apply --server-side` would.
 
 import { registryOf } from '../../cluster/api/routing/registry.ts';
+import { at } from '../../cluster/objects/fields.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { YamlPath } from '../../cluster/objects/yaml.ts';
 import { get } from '../../cluster/state/query.ts';
@@ -51,7 +52,7 @@ async function send(cluster: Cluster, { object, locate }: Manifest, verb: 'apply
     await retrying(cluster, () => cluster.client[method](scoped(cluster, object)));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    throw new BadInput(`${locate(fieldAtFault(error))}: ${error.message}`);
+    throw new BadInput(`${locate(fieldAtFault(error, object))}: ${error.message}`);
   }
 }
 
@@ -61,11 +62,23 @@ function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
   return resource?.namespaced === false ? { ...object, metadata: { ...object.metadata, namespace: undefined } } : object;
 }
 
-function fieldAtFault({ reason, details, message }: ApiError): YamlPath {
+function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {
   if (reason === 'NoKindMatch') return ['kind'];
   const named = /unknown field "([^"]+)"|struct field \w*\.(\S+)| \.(\S+): /.exec(message)?.slice(1).find(Boolean);
   const steps = (details?.causes?.[0]?.field ?? named ?? '').match(/(?<=\[)[^\]]+|[^.[\]]+/g) ?? [];
-  return steps.map((step) => /^\d+$/.test(step) ? Number(step) : step);
+  let value = object;
+  return steps.map((step) => {
+    const key = Array.isArray(value) ? indexIn(value, step) : step;
+    value = (value as Record<string, unknown> | null)?.[key];
+    return key;
+  });
+}
+
+/** The API names an item of a list by its position, or by its key: `name="web"`. */
+function indexIn(items: readonly unknown[], step: string): string | number {
+  const [, key, wanted] = /^(\w+)="?([^",]*)/.exec(step) ?? [];
+  const index = key === undefined ? Number(step) : items.findIndex((item) => String(at(item, key)) === wanted);
+  return index >= 0 ? index : step;
 }
 
 /** Repeats a call while the cluster is unavailable. */
