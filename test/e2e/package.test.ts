@@ -2,7 +2,7 @@
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -90,6 +90,22 @@ test('the package has the API descriptions, and modules at their released paths'
     import { quantityMilli } from 'shoal/dist/cluster/api/quantity.js';
     console.log(JSON.stringify([installedDescriptions().of('${definition}'), quantityMilli('2')]));`);
   assert.equal(JSON.parse(output), [installedDescriptions().of(definition), 2_000]);
+});
+
+test('the examples and the code in docs/library.md type-check and run against the installed package', async () => {
+  cpSync(join(project, 'node_modules', 'shoal', 'examples'), join(project, 'examples'), { recursive: true });
+  const [scenarioTest, controller] = readFileSync(join(root, 'docs', 'library.md'), 'utf8').match(/(?<=```ts\n)[^`]+/g);
+  writeFileSync(join(project, 'scenario.mts'), scenarioTest);
+  writeFileSync(join(project, 'controller.mts'), controller);
+  const compilerOptions = {
+    strict: true, noEmit: true, module: 'nodenext', allowImportingTsExtensions: true, skipLibCheck: true,
+    types: ['node'], typeRoots: [join(root, 'node_modules', '@types')],
+  };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  await run(project, join(root, 'node_modules', '.bin', 'tsc')).catch(({ stdout }) => assert.unreachable(stdout));
+  assert.match(await run(project, 'node', '--import', './controller.mts', 'scenario.mts'), 'pass 1');
+  const script = 'require("shoal/dist/cluster/random"); require("shoal/scenario.schema.json").title';
+  assert.is(await run(project, 'node', '--print', script), 'Shoal scenario\n');
 });
 
 test('an old Node gets one sentence', () => {
