@@ -23,7 +23,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   sdk: ['cluster', 'sdk'],
   runtime: ['cluster', 'actors', 'sdk', 'runtime'],
   sim: ['cluster', 'actors', 'sdk', 'sim'],
-  test: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'],
+  test: ['examples', 'cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'],
   bench: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench'],
   tools: ['cluster', 'runtime', 'tools'],
 };

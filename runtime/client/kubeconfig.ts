@@ -39,7 +39,8 @@ export function kubeconfigEndpoint(path: string, contextName: string | undefined
   const authority = textAt(cluster, 'certificate-authority-data');
   const canFailOver = contextName === undefined && authority !== '' && textAt(user, 'client-certificate-data') !== '';
   const peers = listAt(config, 'contexts').map((context) => contextOf(config, textAt(context, 'name')))
-    .filter((other) => canFailOver && other.user === user && at(other.cluster, 'certificate-authority-data') === authority)
+    .filter((other) => canFailOver && other.user === user)
+    .filter((other) => at(other.cluster, 'certificate-authority-data') === authority)
     .map((other) => textAt(other.cluster, 'server'));
   return { servers: [...new Set([server, ...peers])], credentials: () => readCredentials(path, name) };
 }

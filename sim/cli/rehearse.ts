@@ -30,7 +30,8 @@ export async function rehearseFromStdin(): Promise<void> {
     ...request,
     scheduler: schedulerOf(request.schedulerPolicy),
     onProgress({ round, done, total }) {
-      progress.show(`${bar(done, total)} ${done} of ${total} failures${round > 0 ? `, trying fixes (${round})` : ''}`, null);
+      const phase = round > 0 ? `, trying fixes (round ${round})` : '';
+      progress.show(`${bar(done, total)} ${done} of ${total} failures${phase}`, null);
     },
   }).finally(progress.end);
   if (request.output === 'csv') process.stdout.write(rehearsalCsv(rehearsal));

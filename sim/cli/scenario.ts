@@ -36,7 +36,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   if (flags.output === 'table') console.log(scenarioText(shown));
   if (flags.output === 'csv') for (const warning of shown.warnings) console.error(`Warning: ${warning}`);
   if (flags.seeds !== undefined) {
-    const verdict = failed.length === 0 ? 'all passed' : `failed: ${failed.join(' ')}. Repeat one with --seed ${failed[0]}`;
+    const verdict = failed.length === 0 ? 'all passed' : `failed: ${failed.join(' ')}. Repeat with --seed ${failed[0]}`;
     console.error(`\n${plural(runs, 'seed')} run; ${verdict}`);
   }
   if (flags.page !== undefined) writePage(flags.page, scenarioPage(shown));

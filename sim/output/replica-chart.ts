@@ -24,7 +24,10 @@ export function replicaChart(name: string, timeline: readonly Sample[], context:
   const y = scaleLinear([0, most], [plot.bottom, plot.top]);
   const steps = (key: 'ready' | 'desired'): string =>
     line<Sample>(({ at }) => x(at), (sample) => y(sample[key])).curve(curveStepAfter)(samples) ?? '';
-  const missing = area<Sample>(({ at }) => x(at), ({ ready }) => y(ready), (each) => y(Math.max(each.ready, each.desired)))
+  const missing = area<Sample>()
+    .x(({ at }) => x(at))
+    .y0(({ ready }) => y(ready))
+    .y1((each) => y(Math.max(each.ready, each.desired)))
     .curve(curveStepAfter)(samples) ?? '';
   return html`<div class="scroll"><svg viewBox="0 0 ${width} ${height}" role="img" aria-label="Ready replicas of ${name}">
     ${axes(x, y)}

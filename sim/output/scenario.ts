@@ -44,7 +44,8 @@ export function scenarioCsv(results: readonly ScenarioResult[], { header = true 
 export function scenarioPage(result: ScenarioResult): string {
   const worstFirst = result.applications.toSorted((a, b) =>
     b.downtimeSeconds - a.downtimeSeconds || b.replicaSecondsMissing - a.replicaSecondsMissing);
-  const verdict = (passed: boolean): Markup => passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
+  const verdict = (passed: boolean): Markup =>
+    passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
   const charts = html`<h2>Ready replicas over time</h2>${chartLegend}
     ${worstFirst.map((application) => html`<figure>
       <figcaption><b>${displayName(application)}</b>

@@ -42,7 +42,8 @@ export function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<S
 async function send({ client }: Cluster, { target, spec }: Patch): Promise<void> {
   const path = `${await client.pathOf(target, target.metadata.namespace)}/${target.metadata.name}`;
   // A stand-in has its rollouts switched off.
-  const rollout = target.kind === 'StatefulSet' && 'template' in spec ? { updateStrategy: { type: 'RollingUpdate' } } : {};
+  const needsRollout = target.kind === 'StatefulSet' && 'template' in spec;
+  const rollout = needsRollout ? { updateStrategy: { type: 'RollingUpdate' } } : {};
   await client.request('PATCH', path, { spec: { ...spec, ...rollout } }, 'application/strategic-merge-patch+json');
 }
 

@@ -56,7 +56,8 @@ export function capacityFixes(snapshot: Snapshot, weaknesses: readonly Weakness[
     .map(([failure, own]) => ({ failure, count: Math.ceil(own.reduce((sum, { nodes }) => sum + nodes, 0)) }))
     .sort((a, b) => b.count - a.count);
   if (worst === undefined) return [];
-  return addNodes(snapshot, worst.failure, Math.min(worst.count, worst.failure.nodes.length), shortages.map(({ id }) => id));
+  const { failure, count } = worst;
+  return addNodes(snapshot, failure, Math.min(count, failure.nodes.length), shortages.map(({ id }) => id));
 }
 
 function podsPerNode({ workload }: Weakness, { capacity }: ScenarioNode): number {

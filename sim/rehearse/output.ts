@@ -38,7 +38,8 @@ export function rehearsalCsv({ applications, trials }: Rehearsal): string {
       const outcome = outcomes[application.id];
       const unaffected = isDown(application) ? null : 0;
       const { downSeconds = unaffected, degradedSeconds = unaffected, why = '' } = outcome ?? {};
-      return [application.id, failure.title, verdictOf(application, outcome), downSeconds, degradedSeconds, quorumLost, why];
+      const result = verdictOf(application, outcome);
+      return [application.id, failure.title, result, downSeconds, degradedSeconds, quorumLost, why];
     })),
   ]);
 }
@@ -60,7 +61,8 @@ function applicationSection({ name, impacts }: Ranked): Markup {
   const [worst] = impacts;
   if (worst === undefined) return html``;
   const { failure: { kind, nodes }, durationSeconds } = worst.trial;
-  const fault = { action: kind === 'drain' ? kind : 'kill', target: nodes.join(', '), nodes, from: 0, to: durationSeconds } as const;
+  const action = kind === 'drain' ? kind : 'kill';
+  const fault = { action, target: nodes.join(', '), nodes, from: 0, to: durationSeconds } as const;
   const rows = impacts.map(({ trial, outcome }) => [
     trial.failure.title, html`<span class="${severity(outcome) >= weakFrom ? 'bad' : 'warn'}">${verdict(outcome)}</span>`,
     outcome.why,

@@ -9,7 +9,7 @@ import type { ScenarioSource } from '../scenario/load.ts';
 import { commandOf } from './fix.ts';
 import { createPool } from './pool.ts';
 import { findRemedy } from './remedy.ts';
-import { severity, weakFrom } from './report.ts';
+import { isSurvived } from './report.ts';
 import type { Findings, Rehearsal } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { fromInventory, fromScenario } from './sources.ts';
@@ -44,11 +44,11 @@ export async function rehearse(source: ScenarioSource | Inventory, options: Rehe
 
   async function examine(subject: Snapshot): Promise<Findings> {
     const failures = failuresOf(subject, options.pairs ?? false);
-    const trials = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total: failures.length }));
+    const total = failures.length;
+    const trials = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total }));
     round += 1;
     const { applications } = subject;
-    const survives = applications.every(({ ready, replicas }) => ready > 0 || replicas === 0)
-      && trials.every((trial) => !trial.quorumLost && Object.values(trial.outcomes).every((each) => severity(each) < weakFrom));
+    const survives = applications.every(({ ready, replicas }) => ready > 0 || replicas === 0) && trials.every(isSurvived);
     return { survives, applications, trials };
   }
 

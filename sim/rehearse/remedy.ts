@@ -17,7 +17,9 @@ export interface Attempt { readonly fixes: readonly Fix[]; readonly snapshot: Sn
 const roundsMax = 4;
 
 /** Returns `original` if nothing helps. */
-export async function findRemedy(original: Attempt, examine: (snapshot: Snapshot) => Promise<Findings>): Promise<Attempt> {
+export async function findRemedy(
+  original: Attempt, examine: (snapshot: Snapshot) => Promise<Findings>,
+): Promise<Attempt> {
   async function attempt(fixes: readonly Fix[]): Promise<Attempt> {
     const snapshot = await applyFixes(original.snapshot, fixes);
     return { fixes, snapshot, findings: await examine(snapshot) };
@@ -35,7 +37,8 @@ export async function findRemedy(original: Attempt, examine: (snapshot: Snapshot
   }
   for (;;) {
     const { fixes, findings } = current;
-    const useful = fixes.filter((fix) => fix.helps.some((id) => improves(id, proposedFor.get(fix) ?? findings, findings)));
+    const useful = fixes.filter((fix) =>
+      fix.helps.some((id) => improves(id, proposedFor.get(fix) ?? findings, findings)));
     if (useful.length === 0) return original;
     if (useful.length === fixes.length) return current;
     current = await attempt(useful);
@@ -43,7 +46,8 @@ export async function findRemedy(original: Attempt, examine: (snapshot: Snapshot
 }
 
 function propose({ snapshot, findings: { applications, trials } }: Attempt): Fix[] {
-  const workloads = new Map((snapshot.objects.workloads as unknown as Workload[]).map((each) => [applicationId(each), each]));
+  const standIns = snapshot.objects.workloads as unknown as Workload[];
+  const workloads = new Map(standIns.map((each) => [applicationId(each), each]));
   const weaknesses = applications.flatMap((application) => {
     const workload = workloads.get(application.id);
     const impacts = impactsOn(application.id, trials).filter(({ outcome }) => severity(outcome) >= weakFrom);

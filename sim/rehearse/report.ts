@@ -72,6 +72,9 @@ export function severity(outcome: Outcome | undefined): number {
 
 export const weakFrom = 3;
 
+export const isSurvived = ({ quorumLost, outcomes }: Trial): boolean =>
+  !quorumLost && Object.values(outcomes).every((outcome) => severity(outcome) < weakFrom);
+
 export function verdict(outcome: Outcome | undefined): string {
   if (outcome === undefined) return 'stays up';
   const { downSeconds, degradedSeconds, obstacle } = outcome;

@@ -70,7 +70,8 @@ export function takeSnapshot(
         // Every cluster has these classes already.
         ...all('PriorityClass').filter(({ metadata }) => !metadata.name.startsWith('system-')).map(standIn),
         ...all('StorageClass').filter(({ metadata }) => metadata.name !== 'local').map(standIn),
-        ...all<PersistentVolume>('PersistentVolume').filter(({ status }) => status?.phase !== 'Released').map(volumeStandIn),
+        ...all<PersistentVolume>('PersistentVolume').filter(({ status }) => status?.phase !== 'Released')
+          .map(volumeStandIn),
         ...all<PersistentVolumeClaim>('PersistentVolumeClaim').map(claimStandIn),
       ],
       pods: pods.map((pod) => podStandIn(pod, isBallast(pod))),
@@ -81,8 +82,9 @@ export function takeSnapshot(
 }
 
 function membershipOf(inventory: Inventory): Pick<Snapshot, 'nodes' | 'voters' | 'down'> {
-  // Oldest first, because the first nodes to join are the likeliest voters.
-  const found = ofKind<Node>(inventory, 'Node').sort((a, b) => inventory.members !== null ? 0 : createdMs(a) - createdMs(b));
+  const found = ofKind<Node>(inventory, 'Node');
+  // The first nodes to join are the likeliest voters.
+  if (inventory.members === null) found.sort((a, b) => createdMs(a) - createdMs(b));
   if (found.length === 0 || found.length > limits.membersMax) {
     throw new BadInput(`a rehearsal needs 1 to ${limits.membersMax} nodes, but the cluster has ${found.length}`);
   }

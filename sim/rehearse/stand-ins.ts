@@ -18,7 +18,7 @@ const placementFields = [
   'terminationGracePeriodSeconds', 'tolerations', 'topologySpreadConstraints',
 ];
 
-function only<T>(record: Readonly<Record<string, T>> | object | undefined, keep: (key: string) => boolean): Record<string, T> {
+function only<T>(record: Record<string, T> | object | undefined, keep: (key: string) => boolean): Record<string, T> {
   return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => keep(key)));
 }
 

@@ -3,7 +3,9 @@
 import { isActive } from '../../cluster/objects/pod-state.ts';
 import { podsOnNode } from '../../cluster/state/query.ts';
 import { timingsOf } from '../../cluster/state/timings.ts';
-import { applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf } from '../runner/applications.ts';
+import {
+  applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf,
+} from '../runner/applications.ts';
 import type { Cluster } from '../runner/cluster.ts';
 import { podsToDrain } from '../runner/drain.ts';
 import { createInjector } from '../runner/inject.ts';
@@ -20,7 +22,8 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
   const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
   const names = nodes.map(({ name }) => name);
   const zones = zonesOf(nodes).map((zone): Failure => ({
-    kind: 'zone', title: `zone ${zone} fails`, nodes: nodes.filter((node) => zoneOf(node) === zone).map(({ name }) => name),
+    kind: 'zone', title: `zone ${zone} fails`,
+    nodes: nodes.filter((node) => zoneOf(node) === zone).map(({ name }) => name),
   }));
   return [
     ...names.map((name): Failure => ({ kind: 'node', title: `${name} fails`, nodes: [name] })),
@@ -34,8 +37,9 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
 
 export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
   return withRestored(snapshot, async (cluster) => {
-    const before = listApplications(cluster.state())
-      .map((workload) => ({ workload, pods: podsOf(cluster.state(), workload).filter((pod) => isAvailable(cluster, pod)) }))
+    const state = cluster.state();
+    const before = listApplications(state)
+      .map((workload) => ({ workload, pods: podsOf(state, workload).filter((pod) => isAvailable(cluster, pod)) }))
       .filter(({ pods }) => pods.length > 0);
     const isRecovered = (): boolean => before.every(({ workload, pods }) => {
       const { ready, desired } = countReplicas(cluster, workload);

@@ -78,6 +78,7 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
   const name = displayName(application);
   const { minReady, replicas, timeline } = application;
   const isWhole = application.recovered && (timeline.at(-1)?.ready ?? 0) >= replicas;
+  const recoverySeconds = isWhole ? application.readySeconds ?? 0 : Infinity;
   const lowest = timeline.find(({ ready }) => ready === minReady)?.at;
   return [
     ...limits.minReady === undefined ? [] : [{
@@ -87,7 +88,7 @@ function judgeApplication(application: ApplicationResult, limits: Expectation): 
     }],
     ...atMost(`${name}: downtime`, application.downtimeSeconds, inSeconds(limits.maxDowntime), ' s'),
     ...atMost(`${name}: replica-seconds missing`, application.replicaSecondsMissing, limits.maxReplicaSecondsMissing),
-    ...atMost(`${name}: recovery`, isWhole ? application.readySeconds ?? 0 : Infinity, inSeconds(limits.recoversWithin), ' s'),
+    ...atMost(`${name}: recovery`, recoverySeconds, inSeconds(limits.recoversWithin), ' s'),
     ...atMost(`${name}: pods moved`, application.podsMoved, limits.maxPodsMoved),
     ...atMost(`${name}: budget violations`, application.budgetViolations, limits.maxBudgetViolations),
   ];
@@ -105,7 +106,8 @@ function watchObjects(
   return () => {
     const last = count();
     if (last === undefined) throw new BadInput(`${locate(['objects'])}: ${unknownKind(query)}`);
-    const atEnd = { expected: `${subject}: ${limits.finally} at the end`, actual: `${last}`, passed: last === limits.finally };
+    const expected = `${subject}: ${limits.finally} at the end`;
+    const atEnd = { expected, actual: `${last}`, passed: last === limits.finally };
     return [...atMost(`${subject}:`, most, limits.atMost), ...limits.finally === undefined ? [] : [atEnd]];
   };
 }

@@ -82,7 +82,9 @@ export function createInjector(cluster: Cluster): Inject {
 
   const each = (begin: (machine: Machine) => Undo) => (machines: readonly Machine[]): Undo =>
     together(machines.map((machine) => begin(machine)));
-  const actions = { kill, isolate, crash: each(crash), shutdown: each(shutdown), pause: each(pause), drain: each(startDrain) };
+  const actions = {
+    kill, isolate, crash: each(crash), shutdown: each(shutdown), pause: each(pause), drain: each(startDrain),
+  };
 
   return (action, nodes) => {
     events.emit('fault', nodes, 'begin');

@@ -45,7 +45,8 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions): 
   await prepareNodes(cluster);
   await applyManifests(cluster, scenario.manifests);
   const judges = [
-    ...scenario.expect.map((each, i) => watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path]))),
+    ...scenario.expect.map((each, i) =>
+      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path]))),
     ...(['always', 'finally'] as const).flatMap((when) =>
       Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when))),
   ];

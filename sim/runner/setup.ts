@@ -18,8 +18,8 @@ const quietMs = 1_000;
 
 export async function prepareNodes(cluster: Cluster): Promise<void> {
   const { nodes, timings } = cluster.spec;
-  await waitUntil(cluster, () => cluster.leader() !== undefined
-    && list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True').length === nodes.length);
+  const ready = (): Node[] => list<Node>(cluster.state(), resources.nodes).filter((node) => readyStatus(node) === 'True');
+  await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
   for (const { name, taints, unschedulable = false } of nodes) {
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
   }

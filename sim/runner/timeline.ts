@@ -54,6 +54,6 @@ export async function playTimeline(
   }
   await cluster.sleep(scenario.durationMs);
   active.forEach(finish);
-  for (const { atMs } of pending) warnings.push(`the change at ${toSeconds(atMs)} s was not applied before the run ended`);
+  for (const { atMs } of pending) warnings.push(`the change at ${toSeconds(atMs)} s was not applied by the end`);
   return { faults, warnings };
 }
