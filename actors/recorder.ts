@@ -94,7 +94,9 @@ export function createRecorder(services: PeerServices, component: string, host?:
 
   return {
     event(object, type, reason, message, fence = null, fieldPath) {
-      if (stopped || !filter.admits(objectText(object), services.nowMs())) return;
+      // Repeated warnings, such as failing probes, must not crowd out the event that says what happened next.
+      const bucket = type === 'Warning' ? `${objectText(object)}/${reason}` : objectText(object);
+      if (stopped || !filter.admits(bucket, services.nowMs())) return;
       const note = newNote(object, type, reason, message, fence, fieldPath, services.wallMs(), count += 1);
       const known = waiting.get(note.key);
       if (known !== undefined) {

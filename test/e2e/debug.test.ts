@@ -92,7 +92,8 @@ on('debug: a container is added to a pod that runs, told of, and never started a
   await until('what the runtime can not do is said', async () =>
     /security context needs Docker/.test((await kubectl(peer, 'describe', 'pod', name)).stdout), 30_000);
   const node = await kubectl(peer, 'debug', 'node/peer-1', '--image', host, '--profile', 'general');
-  assert.match(node.stderr, /hostPID is not supported by Shoal yet/);
+  assert.match(node.stdout, /Creating debugging pod node-debugger-peer-1/, node.stderr);
+  assert.is(node.code, 0, node.stderr);
 });
 
 test.run();

@@ -324,9 +324,9 @@ test('the recorder counts what is said again, writes many in one command, and st
   assert.is(backOff?.lastTimestamp, '2026-11-24T08:01:00Z');
   for (let n = 0; n < 100; n++) recorder.event(pod, 'Normal', 'Flood', `message ${n}`, null);
   world.run(1_000);
-  // Four were said before by this recorder; the burst is what is left of the bucket.
+  // One Normal event came before. Warnings have buckets of their own.
   const flood = list<KubeEvent>(world.state, resources.events).filter(({ reason }) => reason === 'Flood');
-  assert.is(flood.length, limits.recorderBurst - 4);
+  assert.is(flood.length, limits.recorderBurst - 1);
   assert.ok(world.state.revision > revision(0));
 });
 

@@ -181,6 +181,30 @@ test("a program that can't be spawned fails to start, and the error quotes no va
   await stage.clear();
 });
 
+test('a full disk kills neither the runtime nor a program that logs', async () => {
+  const disk = freshDir();
+  if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'none', disk]).status !== 0) {
+    rmSync(disk, { recursive: true });
+    return console.log("SKIP a small file system can't be mounted without root");
+  }
+  const stage = open(join(disk, 'runtime'));
+  try {
+    const wait = (file) => `until [ -e ${disk}/${file} ]; do sleep 0.05; done`;
+    const talker = await stage.run(`${wait('full')}; seq 20000; : > ${disk}/said; ${wait('free')}; echo alive`, { name: 'talker' });
+    const filler = await stage.run(`${wait('go')}; cat /dev/zero > big; : > ${disk}/full; sleep 300`, { name: 'filler' });
+    mkdirSync(join(disk, 'go'));
+    await stage.until('output on the full disk', () => existsSync(join(disk, 'said')));
+    await stage.call({ call: 'stop-container', id: filler, graceMs: 1000 });
+    await stage.call({ call: 'remove-container', id: filler });
+    mkdirSync(join(disk, 'free'));
+    assert.is((await stage.exited(talker)).exitCode, 0);
+    assert.match(await stage.logOf(talker), /alive\n$/);
+  } finally {
+    await stage.clear().finally(() => spawnSync('umount', ['-l', disk]));
+    rmSync(disk, { recursive: true });
+  }
+});
+
 test('children outlive a peer that is killed, and their end is found', async () => {
   const dir = freshDir();
   // This file, run with a directory, is such a peer.

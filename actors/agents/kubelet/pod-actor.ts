@@ -173,9 +173,10 @@ function dependencies(
     mountVolumes() {
       if (facts.volumes !== 'unknown') return;
       facts.volumes = 'mounting';
-      volumes.setUp(facts.pod, () => handle(() => {
+      const ready = (): void => handle(() => {
         if (facts.volumes === 'mounting') facts.volumes = 'mounted';
-      }));
+      });
+      volumes.setUp(facts.pod, ready, (message) => handle(() => { facts.mountError = message; }));
     },
     unmountVolumes() {
       if (facts.volumes === 'unmounting' || facts.volumes === 'unmounted') return;

@@ -85,7 +85,10 @@ export function createRegistration(
 function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[]): Op | null {
   const labels = ownLabels(services), annotations = ownAnnotations(services);
   let conditions = stored?.status?.conditions;
-  for (const condition of own) conditions = withCondition(conditions, condition, rfc3339(services.wallMs()));
+  for (const condition of own) {
+    const now = rfc3339(services.wallMs());
+    conditions = withCondition(conditions, { ...condition, lastHeartbeatTime: now }, now);
+  }
   const status = { ...ownStatus(services, stored), ...conditions === undefined ? {} : { conditions } };
   if (stored === null) {
     const { name } = services.self;

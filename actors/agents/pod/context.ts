@@ -53,6 +53,8 @@ export interface PodContext {
   /** A create call is in flight, so another sandbox may appear. */
   creatingSandbox: boolean;
   volumes: 'unknown' | 'mounting' | 'mounted' | 'unmounting' | 'unmounted';
+  /** The last failure while they were `mounting`. */
+  mountError?: string;
 }
 
 export interface PodInput {

@@ -24,6 +24,7 @@ import type { ContainerRecord, Life, Records } from './record.ts';
 import { inTerminal, setSize, tellTerminal } from './terminal.ts';
 import { throughShells } from './variables.ts';
 import { allowedScore } from '../oom-score.ts';
+import { unlessDiskFull } from './full-disk.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -108,7 +109,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   function refresh(): void {
     if (released || !existsSync(dir)) return;
     const life = records.life(record);
-    const more = collector.collect(life.state === 'exited' && life.drained);
+    const more = unlessDiskFull(() => collector.collect(life.state === 'exited' && life.drained));
     if (more) {
       moreAtMs = Date.now();
       later();
@@ -263,7 +264,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   /** It can't be started: written down, so that it stays so. */
   function fail(code: number, message: string): void {
     record = { ...record, failed: { message, code, atMs: Date.now() } };
-    records.saveContainer(record);
+    unlessDiskFull(() => records.saveContainer(record));
     last = 'exited';
   }
 

@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import type { ContainerSpec, PodIdentity, SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { bootId, isAlive } from '../proc.ts';
 import type { ProcessIdentity } from '../proc.ts';
+import { unlessDiskFull } from './full-disk.ts';
 
 export interface SandboxRecord {
   readonly id: string; readonly spec: SandboxSpec; readonly ip: string; readonly createdAtMs: number;
@@ -135,8 +136,9 @@ function readLife(dir: string, record: ContainerRecord, boot: string): Life {
   if (sameBoot && isAlive(shim)) return { ...known, state: known.program === null ? 'starting' : 'running' };
   // Nobody is left who could tell: the machine was started anew, or the shim was killed. Written down, so
   // that the answer stays the same; unless the shim did so at the very last.
-  if (words(join(dir, 'exit')) === null) writeFileSync(join(dir, 'exit'), `${unknownExitCode}\n`);
-  return readLife(dir, record, boot);
+  if (words(join(dir, 'exit')) === null) unlessDiskFull(() => writeFileSync(join(dir, 'exit'), `${unknownExitCode}\n`));
+  if (words(join(dir, 'exit')) !== null) return readLife(dir, record, boot);
+  return { ...known, state: 'exited', exitCode: unknownExitCode, finishedAtMs: Date.now() };
 }
 
 /** The words of a file of one line; null while the line is not there or not whole. */

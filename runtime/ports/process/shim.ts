@@ -129,7 +129,12 @@ _shoal_peer_lives() {
 _shoal_keep() {
   _shoal_n=0
   while :; do
-    ${tools.dd} bs=${partReadBytes} count=${partReads} of="$_shoal_dir/$1.$_shoal_n" 2>/dev/null || break
+    ${tools.dd} bs=${partReadBytes} count=${partReads} of="$_shoal_dir/$1.$_shoal_n" 2>/dev/null || {
+      # On a full disk, output is dropped. Closing the pipe would kill the program.
+      [ -d "$_shoal_dir" ] || break
+      ${tools.sleep} 0.1
+      [ -s "$_shoal_dir/$1.$_shoal_n" ] || continue
+    }
     [ -s "$_shoal_dir/$1.$_shoal_n" ] || break
     _shoal_n=$((_shoal_n + 1))
     _shoal_oldest=$_shoal_dir/$1.$((_shoal_n - ${partsMax}))

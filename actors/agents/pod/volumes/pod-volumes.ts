@@ -16,7 +16,7 @@ import type { Wanted } from './wanted.ts';
 export interface PodVolumes {
   pod(): Pod;
   /** Calls `ready` once every volume is set up. Replaces an earlier callback. */
-  whenReady(ready: () => void): void;
+  whenReady(ready: () => void, failed?: (message: string) => void): void;
   /** Syncs for a container that is about to be created. `done` is called even if the sync fails or is stopped. */
   prepare(pod: Pod, podIP: string, done: (status: VolumeStatus) => void): void;
   /** The pod, or an object that it may refer to, changed. */
@@ -45,6 +45,7 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
   let pod = initial;
   let podIP = pod.status?.podIP;
   let onReady: (() => void) | null = null;
+  let onFailure: ((message: string) => void) | undefined;
   let stopped = false;
   const id = `volumes/${pod.metadata.namespace}/${pod.metadata.name}/${pod.metadata.uid}`;
   const actor = startRoot(syncMachine, { id, clock: services.clock, input: { sync } });
@@ -88,6 +89,7 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
   function fail(name: string, cause: string): void {
     const message = `MountVolume.SetUp failed for volume "${name}" : ${cause}`;
     errors.set(name, message);
+    if (onReady !== null) onFailure?.(message);
     if (pod.metadata.deletionTimestamp === undefined) recorder.event(pod, 'Warning', 'FailedMount', message);
   }
 
@@ -111,7 +113,8 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
   return {
     pod: () => pod,
     changed,
-    whenReady(ready) {
+    whenReady(ready, failed) {
+      onFailure = failed;
       onReady = ready;
       changed();
     },

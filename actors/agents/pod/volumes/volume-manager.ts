@@ -16,7 +16,7 @@ import { mountedVolumes } from './wanted.ts';
 /** Callbacks are called synchronously if there is nothing to wait for. */
 export interface VolumeManager {
   /** Retries until every volume is set up, then calls `ready` and keeps the volumes current. */
-  setUp(pod: Pod, ready: () => void): void;
+  setUp(pod: Pod, ready: () => void, failed?: (message: string) => void): void;
   /** Adds the container's mounts to its spec and creates it in the runtime. */
   createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
   /** Call once none of the pod's containers will run again. If it fails, `sweep` retries. */
@@ -78,8 +78,8 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder):
   return {
     tearDown,
     sweep,
-    setUp(pod, ready) {
-      if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready);
+    setUp(pod, ready, failed) {
+      if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready, failed);
       // An adopted pod's resolv.conf has to stay current too.
       if (pod.status?.podIP !== undefined && writesEtcFiles(services)) volumesOf(pod).changed();
       ready();
