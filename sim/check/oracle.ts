@@ -70,6 +70,7 @@ export const oracles = {
   'told-as-it-was': 'what budgets allow and the old Endpoints offer follows from one moment',
   'counted-as-is': 'a pod is counted, or offered as an endpoint, as ready only if it was',
   'reported-as-is': 'what a kubelet says of a pod\'s address, and of how its containers ended, is so',
+  'volumes-are-kept': 'a node removes neither the volumes of a running pod nor the data of an existing claim',
   'environment-as-told': 'a container has the environment that its pod asks for',
   'goes-after-its-containers': 'a pod\'s object goes once nothing of it runs, unless a client forces it',
   'kept-as-told': 'what is over stays for its logs, or for its time',

@@ -148,6 +148,18 @@ rootTest('clean-up never crosses a mount', async () => {
   assert.equal([read(join(hostPath, 'file')), await volumes.pods()], ['kept', []]);
 });
 
+rootTest('tear-down also frees a second view of a volume that propagates mounts', async () => {
+  const { volumes, dir, hostPath } = realNode();
+  const pods = join(dir, 'pods');
+  execFileSync('mount', ['--bind', '--make-shared', pods, pods]);
+  execFileSync('mount', ['--bind', pods, hostPath]);
+  const point = join(await volumes.setUp('shared', { ...empty, shared: true }), 'inner');
+  fs.mkdirSync(point);
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', point]);
+  await volumes.tearDown();
+  assert.equal(await mountsWithin(hostPath), [hostPath]);
+});
+
 rootTest('fsGroup is applied once per pod, and follows no link', async () => {
   const { volumes, hostPath } = realNode();
   const local = { kind: 'local', handle: 'pvc-1' };

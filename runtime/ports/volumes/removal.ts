@@ -1,6 +1,7 @@
 // Deletes volumes. Deletion never crosses a mount point and never follows a link.
 
 import { chmod, lstat, rmdir, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { entriesOf, ignoring, withPinned } from './file-tree.ts';
 import { mountsWithin, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
@@ -9,6 +10,9 @@ export async function tearDownPod(storage: NodeStorage, pod: string): Promise<vo
   const memory = await storage.findMemory(pod);
   // The pod's directory goes last, because `list` finds the pod by it.
   const directories = [...memory === null ? [] : [memory], storage.podPath(pod)];
+  // Unmounts inside a volume have to propagate, or its copies elsewhere in the mount table keep it busy.
+  const volumes = storage.podPath(pod, 'volumes');
+  for (const path of await mountsWithin(volumes)) if (dirname(path) !== volumes) await unmountWithin(path);
   for (const directory of directories) await unmountWithin(directory);
   for (const directory of directories) await removeTree(storage, directory);
 }
