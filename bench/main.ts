@@ -10,6 +10,7 @@ import { benchLab } from './lab.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
+import { benchMishaps } from './mishaps.ts';
 import { benchPeers } from './peers.ts';
 import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
@@ -28,6 +29,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
+  mishaps: benchMishaps,
   scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
 };
 
