@@ -14,7 +14,7 @@ import { shoalCommand } from '../e2e/cluster.ts';
 test('a wrong call ends with 2, and one line says why', async () => {
   const dir = join(mkdtempSync(join(tmpdir(), 'shoal-words-')), 'peer');
   const calls: readonly (readonly [string, RegExp])[] = [
-    ['start --node-ip 999.1.1.1', /999\.1\.1\.1.* It is an IPv4 address\.$/],
+    ['start --node-ip 999.1.1.1', /999\.1\.1\.1.* Expected an IPv4 address, or "auto"\.$/],
     ['start --api-host 127.0.0.1 machine-1', /'machine-1' is invalid\. It is an IP address\.$/],
     ['start --listen foo', /'foo' is invalid\. It reads HOST:PORT/],
     ['start --listen elsewhere:7443', /It reads IP:PORT/],
