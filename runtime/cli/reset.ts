@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import Dockerode from 'dockerode';
+import { withApiVersion } from '../ports/docker/api-version.ts';
 import { findEngine } from '../ports/docker/discovery.ts';
 import { removeAbandoned } from '../ports/podnetwork/cleanup.ts';
 import { isLinuxRoot } from '../ports/podnetwork/command.ts';
@@ -59,7 +60,7 @@ async function removePeer(dir: string, deleteVolumes: boolean): Promise<void> {
 
 async function removeLeftovers(): Promise<void> {
   if ('version' in await findEngine([undefined])) {
-    const docker = new Dockerode();
+    const docker = withApiVersion(new Dockerode());
     const ids = [...(await abandonedContainers(docker)).values()].flat();
     for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });
     if (ids.length > 0) console.log(`Removed ${ids.length} containers of earlier peers.`);

@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
 import Dockerode from 'dockerode';
+import { withApiVersion } from '../ports/docker/api-version.ts';
 import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { parseToken } from '../../cluster/join.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
@@ -159,7 +160,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   const running = await startPeer(flags.dir, settings, log, address.problem);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     // An engine that is down has been reported already.
-    reportAbandoned(new Dockerode(), running.id, log).catch(() => undefined);
+    reportAbandoned(withApiVersion(new Dockerode()), running.id, log).catch(() => undefined);
   }
   log(`peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;

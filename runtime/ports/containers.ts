@@ -1,6 +1,7 @@
 // Chooses the container runtime: Docker where an engine answers, else the embedded one.
 
 import Dockerode from 'dockerode';
+import { withApiVersion } from './docker/api-version.ts';
 import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
 import type { RuntimeChoice } from '../settings.ts';
 import { createDockerRuntime } from './docker.ts';
@@ -52,7 +53,7 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
         + `it does (--runtime process does without): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
-    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(new Dockerode()), engine });
+    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode())), engine });
   }
   if (choice === 'docker') {
     throw new Error(`no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process (${problem})`);

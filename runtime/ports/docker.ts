@@ -67,7 +67,7 @@ export async function probeDocker(
 
 /** Null where no engine answers. */
 export function probeReach(socketPath?: string): Promise<EngineReach | null> {
-  return inspectReach(engine(socketPath));
+  return inspectReach(withApiVersion(engine(socketPath)));
 }
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {

@@ -60,7 +60,9 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
       const invalid = source.files.find(({ path }) => descendingPathErrors(path).length > 0);
       if (invalid !== undefined) return { ok: false, message: `invalid path: ${invalid.path}` };
       remove(root);
-      for (const { path, data, encoding } of source.files) files.set(`${root}/${path}`, Buffer.from(data, encoding).toString());
+      for (const { path, data, encoding } of source.files) {
+        files.set(`${root}/${path}`, Buffer.from(data, encoding).toString());
+      }
     }
     return ensure(root);
   }
@@ -72,7 +74,9 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
         pods.add(call.pod);
         return setUp(call);
       case 'sub-path':
-        if (descendingPathErrors(call.subPath).length > 0) return { ok: false, message: 'the path leads outside the volume' };
+        if (descendingPathErrors(call.subPath).length > 0) {
+          return { ok: false, message: 'the path leads outside the volume' };
+        }
         return ensure([call.volumePath, ...pathSegments(call.subPath)].join('/'));
       case 'write-file': {
         const path = `/pods/${call.pod}/.etc/${call.name}`;

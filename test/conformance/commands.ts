@@ -166,8 +166,7 @@ const entering: Part = {
       says: /^Defaulting debug container name to debugger-/m },
     { line: 'echo "echo seen; exit" | kubectl debug p1 --image=shoal.dev/host -i -- sh', says: /^seen$/m },
     { line: 'kubectl debug node/peer-2 --image=shoal.dev/host -- ls',
-      says: /^Creating debugging pod node-debugger-peer-2-\w+ with container debugger on node peer-2\.$/m,
-      notYet: 'volumes, and the namespaces of the node' },
+      says: /^Creating debugging pod node-debugger-peer-2-\w+ with container debugger on node peer-2\.$/m },
   ],
 };
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Pod } from '../../cluster/objects/types.ts';
+import { removePodVolumes } from '../../runtime/ports/volumes.ts';
 import { makeBusybox } from '../docker.ts';
 import { until } from './cluster.ts';
 import { startHosts } from './hosts.ts';
@@ -60,6 +61,8 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
   }
   async function close(): Promise<void> {
     await Promise.all(peers.map((each) => each.stop('SIGKILL')));
+    // Tokens and Secrets are kept in memory, outside the hosts' directories.
+    for (const { dir } of peers) await removePodVolumes({ dir: join(dir, 'shoal'), log: console.log });
     await hosts.close();
   }
   try {

@@ -38,7 +38,7 @@ export function createVolumesWorld(ports = {}) {
       clock.setTimeout(() => done(faults.quorum ? apply(ops) : { ok: false, refusal: { reason: 'Unavailable' } }), 1),
     runtime: (call, done) => done({ ok: true, mounts: call.container.mounts }),
     host: {
-      ports: { volumes: storage.open(({ op, event }) => replies[op](event)), ...ports },
+      ports: { volumes: { call: storage.open(({ op, event }) => replies[op](event)).call }, ...ports },
       expect: (_port, _timeoutMs, done) => replies.push(done) - 1,
     },
   };

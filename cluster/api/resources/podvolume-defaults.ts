@@ -29,7 +29,8 @@ export function defaultVolume(volume: Loose<Volume>): Loose<Volume> {
 }
 
 /** Lets a claim template pass through the rules for claims. */
-export const claimWithSpec = (spec: object = {}): PersistentVolumeClaim => ({ metadata: {}, spec }) as PersistentVolumeClaim;
+export const claimWithSpec = (spec: object = {}): PersistentVolumeClaim =>
+  ({ metadata: {}, spec }) as PersistentVolumeClaim;
 
 const withMode = <T extends { readonly defaultMode?: number | undefined }>(source: T): T =>
   ({ ...source, defaultMode: source.defaultMode ?? defaultFileMode });

@@ -44,11 +44,14 @@ function validateOptions(errors: Errors, mount: Loose<VolumeMount>, path: string
   const { mountPropagation = 'None', recursiveReadOnly = 'Disabled' } = mount;
   oneOf(errors, `${path}.mountPropagation`, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
   if (mountPropagation === 'Bidirectional' && !privileged) {
-    forbidden(errors, `${path}.mountPropagation`, 'Bidirectional mount propagation is available only to privileged containers');
+    forbidden(errors, `${path}.mountPropagation`,
+      'Bidirectional mount propagation is available only to privileged containers');
   }
   const at = `${path}.recursiveReadOnly`;
   oneOf(errors, at, recursiveReadOnly, ['Disabled', 'Enabled', 'IfPossible']);
   if (recursiveReadOnly === 'Disabled') return;
   if (!mount.readOnly) forbidden(errors, at, 'may only be specified when readOnly is true');
-  if (mountPropagation !== 'None') forbidden(errors, at, 'may only be specified when mountPropagation is None or not specified');
+  if (mountPropagation !== 'None') {
+    forbidden(errors, at, 'may only be specified when mountPropagation is None or not specified');
+  }
 }

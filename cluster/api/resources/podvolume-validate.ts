@@ -26,10 +26,13 @@ export function validatePodVolumes(errors: Errors, spec: Loose<PodSpec>, path: s
   validateVolumeMounts(errors, spec, 'containers', path);
   validateVolumeMounts(errors, spec, 'initContainers', path);
   const policy = spec.securityContext?.fsGroupChangePolicy;
-  if (policy !== undefined) oneOf(errors, `${path}.securityContext.fsGroupChangePolicy`, policy, ['Always', 'OnRootMismatch']);
+  if (policy !== undefined) {
+    oneOf(errors, `${path}.securityContext.fsGroupChangePolicy`, policy, ['Always', 'OnRootMismatch']);
+  }
 }
 
-type Validator<Name extends keyof VolumeSources> = (errors: Errors, source: Loose<VolumeSources[Name]>, path: string) => void;
+type Validator<Name extends keyof VolumeSources> =
+  (errors: Errors, source: Loose<VolumeSources[Name]>, path: string) => void;
 
 const hostPathTypes = ['', 'BlockDevice', 'CharDevice', 'Directory', 'DirectoryOrCreate', 'File', 'FileOrCreate', 'Socket'];
 
@@ -71,7 +74,9 @@ const validators: { readonly [Name in keyof VolumeSources]: Validator<Name> } = 
     const { labels, annotations, ...rest }: Partial<ObjectMeta> = template.metadata ?? {};
     validateLabels(errors, `${at}.metadata.labels`, labels);
     validateAnnotations(errors, `${at}.metadata.annotations`, annotations);
-    for (const [field, value] of Object.entries(rest)) if (value) forbidden(errors, `${at}.metadata.${field}`, 'cannot be set');
+    for (const [field, value] of Object.entries(rest)) {
+      if (value) forbidden(errors, `${at}.metadata.${field}`, 'cannot be set');
+    }
     for (const cause of persistentVolumeClaim.validate(claimWithSpec(template.spec), null)) {
       errors.push({ ...cause, field: `${at}.${cause.field}` });
     }

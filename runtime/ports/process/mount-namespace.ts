@@ -95,7 +95,8 @@ function enterScript(dir: string, binds: readonly Bind[], cwd: string): string {
     'set -e',
     run('mount', '--no-mtab', '--all', '--fstab', join(dir, 'fstab')),
     // A remount keeps flags such as nosuid, which a user namespace may not drop.
-    ...binds.filter(({ readOnly }) => readOnly).map(({ target }) => run('mount', '--no-mtab', '-o', 'remount,bind,ro', target)),
+    ...binds.filter(({ readOnly }) => readOnly)
+      .map(({ target }) => run('mount', '--no-mtab', '-o', 'remount,bind,ro', target)),
     `cd ${quoted(root)}`,
     run('pivot_root', '.', '.'),
     run('umount', '--no-mtab', '--no-canonicalize', '--lazy', '.'),

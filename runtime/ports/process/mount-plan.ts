@@ -42,7 +42,8 @@ export function planBinds(mounts: readonly ContainerMount[], scratch: string): B
 
 /** Where the host has what the container sees at `path`. */
 export function hostPathOf(path: string, mounts: readonly ContainerMount[]): string {
-  const [innermost] = mounts.filter(({ target }) => isWithin(path, target)).sort((a, b) => b.target.length - a.target.length);
+  const [innermost] = mounts.filter(({ target }) => isWithin(path, target))
+    .sort((a, b) => b.target.length - a.target.length);
   return innermost === undefined ? path : join(innermost.source, relative(innermost.target, path));
 }
 
@@ -52,7 +53,8 @@ function resolveTargets(mounts: readonly ContainerMount[]): ContainerMount[] {
     const inVolume = mounts.some(({ target }) => target !== path && isWithin(path, target));
     return !inVolume && existsSync(path) ? realpathSync(path) : join(resolve(dirname(path)), basename(path));
   };
-  return mounts.map((mount) => ({ ...mount, target: resolve(mount.target) })).sort((a, b) => a.target.length - b.target.length);
+  return mounts.map((mount) => ({ ...mount, target: resolve(mount.target) }))
+    .sort((a, b) => a.target.length - b.target.length);
 }
 
 const existingAncestor = (path: string): string => (existsSync(path) ? path : existingAncestor(dirname(path)));

@@ -35,7 +35,9 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
     if (account === null) {
       const missing = `serviceaccount "${accountName(pod)}" not found`;
       // A controller is about to create `default`. Another account may never exist, and the pod may not need it.
-      if (!isApiAccessVolume(volume) || accountName(pod) === 'default') return { error: `failed to fetch token: ${missing}` };
+      if (!isApiAccessVolume(volume) || accountName(pod) === 'default') {
+        return { error: `failed to fetch token: ${missing}` };
+      }
       warn('MissingServiceAccount', `${missing}; the pod has no token until you create it`);
       return null;
     }
@@ -61,5 +63,6 @@ const optedOutAfterAdmission = (pod: Pod, account: ServiceAccount): boolean =>
 
 /** A negative age means that the clock was set back, which makes the token not yet valid. */
 function isFresh(ageMs: number, lifetimeSeconds: number): boolean {
-  return ageMs >= 0 && ageMs < Math.min(lifetimeSeconds * 1000 * volumeLimits.tokenRenewalShare, volumeLimits.tokenAgeMsMax);
+  const renewalMs = lifetimeSeconds * 1000 * volumeLimits.tokenRenewalShare;
+  return ageMs >= 0 && ageMs < Math.min(renewalMs, volumeLimits.tokenAgeMsMax);
 }
