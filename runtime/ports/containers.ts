@@ -44,7 +44,8 @@ export type Containers = ContainersPort & {
  */
 export async function openContainers(options: ContainersOptions): Promise<Containers> {
   const { choice, owner, dir, hostIP, deliver, log } = options;
-  const discovery = choice === 'process' ? { problem: '--runtime process' } : await selectEngine(dir, options.engine !== null);
+  const discovery = choice === 'process' ? { problem: '--runtime process' }
+    : await selectEngine(dir, options.engine !== null);
   const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
   const engine = found?.version ?? (choice === 'process' ? null : options.engine);
   if (engine !== null) {

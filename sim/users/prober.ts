@@ -30,7 +30,8 @@ export function startProber(client: UserClient, { untilMs, nowMs }: UserOptions)
 
 function podOf(name: string, random: Random): unknown {
   const maybe = (fields: object): object => random.chance(1, 2) ? fields : {};
-  const env = (values: object): unknown => Object.entries(values).map(([key, value]) => ({ name: key, value: String(value) }));
+  const env = (values: object): unknown =>
+    Object.entries(values).map(([key, value]) => ({ name: key, value: String(value) }));
   // The last word tells the hooks apart, and each kind of probe has a port of its own.
   const hook = (kind: string): object => ({
     [kind]: { exec: { command: [...random.chance(1, 5) ? ['exit', '1'] : ['sleep', String(random.below(5))], kind] } },

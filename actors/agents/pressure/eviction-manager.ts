@@ -142,5 +142,6 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
 
 /** Of each container, only the newest run counts. */
 function useOf({ pod, containers }: PodContext, bytesById: PodUse['containers'], volumes: PodUse['volumes']): PodUse {
-  return { pod, volumes, containers: Object.fromEntries(containers.map(({ fact }) => [fact.name, bytesById[fact.id] ?? 0])) };
+  const byName = containers.map(({ fact }) => [fact.name, bytesById[fact.id] ?? 0]);
+  return { pod, volumes, containers: Object.fromEntries(byName) };
 }
