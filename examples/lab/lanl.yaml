@@ -1,4 +1,4 @@
-# Replays the failures of LANL's system 18 over a service cluster. Each seed picks a window of the trace.
+# Replays the failures of LANL's system 20 over a service cluster. Each seed picks a window of the trace.
 # The trace has no racks or zones: the zones, their outages and the workload are synthetic.
 #
 #   shoal lab lanl.yaml --data TRACES
@@ -8,19 +8,19 @@ seeds: 10
 startup: 20s
 
 clusters:
-  system-18:
+  system-20:
     nodes:
-      - {count: 1024, cpu: 8, memory: 32Gi, zones: [synthetic-a, synthetic-b, synthetic-c, synthetic-d]}
+      - {count: 512, cpu: 8, memory: 32Gi, zones: [synthetic-a, synthetic-b, synthetic-c, synthetic-d]}
 
 workloads:
   services:
     services:
-      - {name: web, count: 600, replicas: 2, cpu: 1, memory: 4Gi}
-      - {name: quorum, count: 400, replicas: 3, minReady: 2, cpu: 2, memory: 8Gi}
+      - {name: web, count: 300, replicas: 2, cpu: 1, memory: 4Gi}
+      - {name: quorum, count: 200, replicas: 3, minReady: 2, cpu: 2, memory: 8Gi}
 
 failures:
   lanl:
-    trace: &lanl {format: lanl, file: lanl/failures.csv, system: 18}
+    trace: &lanl {format: lanl, file: lanl/failures.csv, system: 20}
   lanl-and-synthetic-zone-outages:
     trace: *lanl
     faults:

@@ -62,6 +62,14 @@ test('an outage lasts for detection, toleration and start-up, or until the node 
   assert.equal([unavailability, recovery], [0.75, 15]);
 });
 
+test('failed nodes are evicted in batches', async () => {
+  const downtime = async (evictionInterval) => (await measure({
+    nodes: [{ count: 8, zones: ['a', 'b'] }], workload: { services: [{ name: 's', replicas: 8, minReady: 8 }] },
+    failures: { faults: [kill('zone a')] }, policy: { timings: { evictionInterval } },
+  })).downtime;
+  assert.equal([await downtime('0s'), await downtime('60s')], [15, 75]);
+});
+
 test('tasks wait for room, and maxPerNode holds', async () => {
   const tasks = [{ every: '400s', for: '500s', cpu: 4 }];
   const { unavailability, cpuAllocated } = await measure({ nodes: [{}], workload: { tasks } });

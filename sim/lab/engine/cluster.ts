@@ -1,7 +1,7 @@
 // A cluster without Raft, gossip or kubelets: the real scheduler's view and placement code, fed directly.
 
 import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
-import { placePod } from '../../../actors/leader/scheduler/placement.ts';
+import { placePod, prepareChecks } from '../../../actors/leader/scheduler/placement.ts';
 import { content } from '../../../actors/leader/scheduler/plugin.ts';
 import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';
 import { gpuRequestOf, gpuResource } from '../../../actors/leader/scheduler/policies.ts';
@@ -13,6 +13,7 @@ import { revision } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { candidateOf } from '../../../cluster/objects/requests.ts';
+import type { Candidate } from '../../../cluster/objects/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { hash32 } from '../../../cluster/random.ts';
@@ -50,7 +51,7 @@ export class LabCluster {
   readonly #view = createView();
   readonly #profile: Profile;
   readonly #options: ClusterOptions;
-  readonly #prototypes = new Map<Template, Pod>();
+  readonly #prototypes = new Map<Template, Candidate>();
   #pods = 0;
 
   constructor(nodes: readonly ScenarioNode[], options: ClusterOptions) {
@@ -75,7 +76,7 @@ export class LabCluster {
 
   /** Schedules a new pod. */
   place(template: Template): Binding | Rejection {
-    const pod = this.#newPod(template), candidate = candidateOf(pod);
+    const candidate = this.#newPod(template), { pod } = candidate;
     const placement = placePod(candidate, this.#view, this.#profile);
     if (placement.node === null) return placement;
     const { node } = placement, { chooseDevices = tightestDevices } = this.#options;
@@ -86,6 +87,13 @@ export class LabCluster {
     assumePod(this.#view, binding.key, pod, node);
     this.#account(binding, 1);
     return binding;
+  }
+
+  /** Whether one of these nodes passes the filters. Much cheaper than a search of the whole cluster. */
+  fitsOnAny(template: Template, names: readonly string[]): boolean {
+    const checks = prepareChecks(this.#prototypeOf(template), this.#view, this.#profile);
+    return !('reason' in checks)
+      && names.some((name) => checks.every(({ check }) => check(this.#view.nodes.get(name) as NodeView).length === 0));
   }
 
   remove(binding: Binding): void {
@@ -100,14 +108,19 @@ export class LabCluster {
     this.allocated.gpu += sign * gpu;
   }
 
-  #newPod(template: Template): Pod {
+  #prototypeOf(template: Template): Candidate {
     let prototype = this.#prototypes.get(template);
     if (prototype === undefined) {
-      this.#prototypes.set(template, prototype = podObject(template, this.#options.spread));
+      this.#prototypes.set(template, prototype = candidateOf(podObject(template, this.#options.spread)));
       this.#view.namespaces.set(template.namespace, { 'kubernetes.io/metadata.name': template.namespace });
     }
+    return prototype;
+  }
+
+  #newPod(template: Template): Candidate {
+    const prototype = this.#prototypeOf(template), { pod } = prototype;
     const name = `pod-${this.#pods += 1}`, uid = `${hash32(this.#options.seed, this.#pods)}-${name}`;
-    return { ...prototype, metadata: { ...prototype.metadata, name, uid } };
+    return { ...prototype, pod: { ...pod, metadata: { ...pod.metadata, name, uid } } };
   }
 }
 

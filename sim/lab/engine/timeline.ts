@@ -6,6 +6,7 @@ import { filters } from '../../../actors/leader/scheduler/filters.ts';
 import { Heap } from '../../../cluster/heap.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { tolerates } from '../../../cluster/objects/taints.ts';
+import type { Toleration } from '../../../cluster/objects/types.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { labLimits } from '../model/limits.ts';
@@ -14,6 +15,8 @@ import type { Outage, Replica, Template } from '../model/types.ts';
 import { Availability } from './availability.ts';
 import { unreachable } from './cluster.ts';
 import type { Binding, LabCluster } from './cluster.ts';
+import { evictionBatches } from './eviction-batches.ts';
+import type { BatchGate } from './eviction-batches.ts';
 
 export interface TimelineOptions {
   readonly durationMs: number;
@@ -29,6 +32,8 @@ interface Host {
   outages: number;
   /** Counts changes between up and down, which cancel the host's timers. */
   epoch: number;
+  /** The epoch in which it joined a batch of evictions. */
+  evictedIn?: number;
 }
 
 /** A replica while it is wanted. */
@@ -51,13 +56,16 @@ export class Timeline {
   readonly #cluster: LabCluster;
   readonly #options: TimelineOptions;
   readonly #hosts: ReadonlyMap<string, Host>;
+  readonly #batchWaitMs: BatchGate;
   readonly #notReady = new Set<Host>();
   readonly #timers = new Heap<Timer>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
   readonly #availability = new Availability();
   /** In order of arrival. */
   readonly #pending = new Set<Slot>();
-  /** Templates that fit nowhere until room is freed, and whether binding another pod may help as well. */
+  /** Templates that fit nowhere for now, and whether a change on one node may open another to them. */
   readonly #blocked = new Map<Template, boolean>();
+  /** Nodes that lost a pod or changed their readiness since the last round of scheduling. */
+  readonly #changed = new Set<string>();
   /** Evictions that wait because too many nodes are down. */
   readonly #deferred = new Set<Slot>();
   readonly #totals = { timers: 0, moved: 0, unplaced: 0, losses: 0, lostMs: 0 };
@@ -67,6 +75,7 @@ export class Timeline {
   constructor(cluster: LabCluster, options: TimelineOptions) {
     this.#cluster = cluster;
     this.#options = options;
+    this.#batchWaitMs = evictionBatches(cluster.nodes.length, options.timings.evictionIntervalSeconds * 1000);
     this.#hosts = new Map(cluster.nodes.map((node) => [node.name, { node, slots: new Set(), outages: 0, epoch: 0 }]));
   }
 
@@ -129,6 +138,11 @@ export class Timeline {
   }
 
   #schedule(): void {
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    for (const [template, spansNodes] of changed.length === 0 ? [] : this.#blocked) {
+      if (spansNodes || this.#cluster.fitsOnAny(template, changed)) this.#blocked.delete(template);
+    }
     for (let again = true; again;) {
       again = false;
       for (const slot of this.#pending) {
@@ -141,7 +155,7 @@ export class Timeline {
           again = true;
         }
       }
-      if (again) for (const [template, mayHelp] of this.#blocked) if (mayHelp) this.#blocked.delete(template);
+      if (again) for (const [template, spansNodes] of this.#blocked) if (spansNodes) this.#blocked.delete(template);
     }
   }
 
@@ -170,9 +184,9 @@ export class Timeline {
     if (slot.binding === null) return;
     this.#cluster.remove(slot.binding);
     this.#host(slot.binding.node).slots.delete(slot);
+    this.#changed.add(slot.binding.node);
     slot.binding = null;
     this.#deferred.delete(slot);
-    this.#blocked.clear();
   }
 
   #start(slot: Slot, host: Host): void {
@@ -206,7 +220,7 @@ export class Timeline {
     this.#unlessChanged(host, Math.max(detectionMs, timings.nodeGraceSeconds * 1000), () => {
       this.#notReady.add(host);
       this.#cluster.setReady(host.node, false);
-      this.#blocked.clear();
+      this.#changed.add(host.node.name);
       for (const slot of host.slots) this.#unlessChanged(host, tolerationMs(slot, timings), () => this.#evict(slot));
     });
   }
@@ -220,7 +234,7 @@ export class Timeline {
     }
     if (!this.#notReady.delete(host)) return;
     this.#cluster.setReady(host.node, true);
-    this.#blocked.clear();
+    this.#changed.add(host.node.name);
     this.#at(this.#nowMs + limits.evictionRetryMs, () => {
       if (!this.#isDisrupted()) for (const slot of this.#deferred) this.#evict(slot);
     });
@@ -232,6 +246,15 @@ export class Timeline {
       this.#deferred.add(slot);
       return;
     }
+    this.#deferred.delete(slot);
+    const host = this.#host(slot.binding.node);
+    const isExplicit = ownTolerations(slot).length > 0;
+    const waitMs = isExplicit || host.evictedIn === host.epoch ? 0 : this.#batchWaitMs(this.#nowMs);
+    if (waitMs > 0) {
+      this.#unlessChanged(host, waitMs, () => this.#evict(slot));
+      return;
+    }
+    if (!isExplicit) host.evictedIn = host.epoch;
     this.#unbind(slot);
     this.#pending.add(slot);
     this.#totals.moved += 1;
@@ -243,8 +266,11 @@ export class Timeline {
   }
 }
 
-function tolerationMs({ template }: Slot, timings: Timings): number {
-  const own = (template.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
+const ownTolerations = ({ template }: Slot): readonly Toleration[] =>
+  (template.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
+
+function tolerationMs(slot: Slot, timings: Timings): number {
+  const own = ownTolerations(slot);
   if (own.length === 0) return timings.tolerationSeconds * 1000;
   return Math.max(0, Math.min(...own.map(({ tolerationSeconds = Infinity }) => tolerationSeconds))) * 1000;
 }

@@ -2,6 +2,8 @@
 
 import { z } from 'zod';
 import { builtInPolicies } from '../../../actors/leader/scheduler/policies.ts';
+import { defaultTimings } from '../../../cluster/state/timings.ts';
+import type { Timings } from '../../../cluster/state/timings.ts';
 import { schedulerSchemaFor } from '../../policy/load.ts';
 import { faultRule } from '../../scenario/faults.ts';
 import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/nodes.ts';
@@ -61,9 +63,13 @@ const failures = z.strictObject({
 
 const schedulers = [...builtInPolicies.keys(), 'fgd'];
 
+const isModelled = ({ restartGraceSeconds, rebalanceIntervalSeconds }: Timings): boolean =>
+  restartGraceSeconds === defaultTimings.restartGraceSeconds && rebalanceIntervalSeconds === 0;
+
 const policySettings = z.strictObject({
   scheduler: schedulerSchemaFor(schedulers).default('default'),
-  timings: timings.prefault('shoal'),
+  timings: timings.refine(isModelled, 'the lab models neither restartGrace nor rebalanceInterval; remove them')
+    .prefault('shoal'),
   spread: domain.optional().describe('Prefer to spread each service over nodes, zones, or any node label.'),
 });
 
