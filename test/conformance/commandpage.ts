@@ -1,4 +1,4 @@
-// docs/kubectl.md: what kubectl says of each command, drawn from one run.
+// The kubectl report: what kubectl says of each command, drawn from one run.
 //
 // What always holds: whoever runs the same commands again gets the same page, but for its date and versions.
 

@@ -1,5 +1,5 @@
 // `npm run conformance`: the official conformance suite against a cluster of its own, what it said of each
-// test saved, and docs/conformance.md drawn anew. The suite is not part of the project: it is built from
+// test saved, and a report printed. The suite is not part of the project: it is built from
 // Debian's source package `kubernetes` (`go test -c k8s.io/kubernetes/test/e2e`) or comes from elsewhere, and
 // so does the kubectl of its age that its tests of kubectl want.
 //
@@ -23,15 +23,13 @@ import { conformancePage } from './table.ts';
 import type { Results, Seen } from './table.ts';
 
 const resultsFile = new URL('../data/conformance/results.json', import.meta.url);
-const pageFile = new URL('../../docs/conformance.md', import.meta.url);
-const commandsFile = new URL('../../docs/kubectl.md', import.meta.url);
 /** A test of the suite that hangs gives up by itself after five minutes, mostly. */
 const perTestMs = 7 * 60_000, chunk = 10, killAfterMs = 300, lookMs = 500;
 
 const usage = `
-npm run conformance -- --suite PATH      runs the suite, an e2e.test; saves what it says; draws the page
-npm run conformance -- --table           draws the page from what is saved
-npm run conformance -- --commands        runs every command of kubectl in commands.ts; draws docs/kubectl.md
+npm run conformance -- --suite PATH      runs the suite, an e2e.test; saves the results and prints a report
+npm run conformance -- --table           prints the report of the saved results
+npm run conformance -- --commands        runs every command of kubectl in commands.ts and prints the output
   --tier T1,T2        which tiers of the list of v1.36 (default: T1,T2)
   --focus RE          of these, the tests whose name matches
   --kill-leader       kill -9 the leader half-way through
@@ -167,11 +165,10 @@ async function drawCommands(program: string): Promise<void> {
       console.log(`    ${wrong}:\n${output}`);
       process.exitCode = 1;
     });
-    writeFileSync(commandsFile, commandPage(parts, {
+    console.log(commandPage(parts, {
       kubectl: kubectlVersion(program), server: versionInfo.gitVersion,
       date: new Date().toISOString().slice(0, 10),
     }));
-    console.log('docs/kubectl.md is drawn');
   } finally {
     await cluster.close();
   }
@@ -184,8 +181,7 @@ function readResults(): Results { return JSON.parse(readFileSync(resultsFile, 'u
 function drawPage(results: Results): void {
   const tests = conformanceTests(), own = citations(tests.map(({ name }) => keyOf(name)));
   for (const text of own.unknown) console.log(`cited, and not in the list of v1.36: ${text}`);
-  writeFileSync(pageFile, conformancePage(tests, results, own.files));
-  console.log('docs/conformance.md is drawn');
+  console.log(conformancePage(tests, results, own.files));
 }
 
 function sorted(of: Readonly<Record<string, Seen>>): Record<string, Seen> {

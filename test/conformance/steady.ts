@@ -1,5 +1,5 @@
 // Steady names for what is new in every run: ids, addresses, times, what a machine is and uses. So that
-// docs/kubectl.md changes only where behaviour does.
+// the kubectl report changes only where behaviour does.
 //
 // What always holds: the columns of a table are as wide as what they hold, as kubectl prints them.
 

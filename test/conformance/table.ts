@@ -1,4 +1,4 @@
-// docs/conformance.md: every conformance test of Kubernetes v1.36 with what was seen of it. Drawn from what
+// The conformance report: every conformance test of Kubernetes v1.36 with what was seen of it. Drawn from what
 // is saved of the runs and from the test files, so that whoever draws it again gets the same.
 //
 // What always holds: a test counts as passed only by a saved verdict of the official suite, with the commit

@@ -1,4 +1,4 @@
-// Every command of kubectl that docs/kubectl.md shows, in order, with the exit status and the output that it
+// Every command of kubectl that the kubectl report shows, in order, with the exit status and the output that it
 // is to have.
 
 import { spawnSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-// What docs/kubectl.md shows of a run is the same in the next one, and lined up as kubectl lines it up.
+// What the kubectl report shows of a run is the same in the next one, and lined up as kubectl lines it up.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
