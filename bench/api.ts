@@ -110,9 +110,9 @@ async function benchKill(): Promise<void> {
     }
   }
   printTable(`api: ${count(writes)} creates at any peer, the leader killed in the middle`,
-    ['clients', 'acknowledged', 'uncertain tries', 'found done', 'lost or doubled', 'ms without writes',
+    ['clients', 'acknowledged', 'outcome unknown', 'already applied', 'lost or duplicated', 'ms without writes',
       'writes/s'], rows);
   if (wrong.length === 0) return;
   console.log(wrong.slice(0, 10).join('\n'));
-  throw new Error(`${wrong.length} writes were lost or doubled`);
+  throw new Error(`${wrong.length} writes were lost or duplicated`);
 }

@@ -47,7 +47,7 @@ export function openClient({ host, port }: RestEndpoint, identity: RestIdentity)
       });
       stream.on('response', (heads) => {
         if (heads[':status'] === 200) done();
-        else fail(new Error(`a watch was answered ${String(heads[':status'])}`));
+        else fail(new Error(`a watch returned ${String(heads[':status'])}`));
       });
       stream.on('error', fail);
     }),

@@ -21,7 +21,7 @@ export async function benchFailover(): Promise<void> {
       [what, ms(median(values)), ms(Math.min(...values)), ms(Math.max(...values)),
         ratio(Math.max(...values), limitMs)];
     printTable(`failover: the leader of three killed, ${kills} times`,
-      ['', 'median ms', 'min ms', 'max ms', 'max of 2 s'],
+      ['', 'median ms', 'min ms', 'max ms', 'max / 2 s target'],
       [row('to a new leader', found.map((each) => each.leaderMs)),
         row('to the first write at another peer', found.map((each) => each.writeMs))]);
   } finally {

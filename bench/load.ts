@@ -56,7 +56,7 @@ export async function runLoad(spec: LoadSpec, servers: readonly number[]): Promi
         if ('error' in message) fail(new Error(message.error));
         else done(message);
       });
-      child.once('exit', (code) => fail(new Error(`the load ended with ${code}`)));
+      child.once('exit', (code) => fail(new Error(`the load generator exited with ${code}`)));
       child.send(spec);
     });
     const cpuAfter = cpuMsOf(servers), writes = spec.writes + spec.warmup;
@@ -134,7 +134,7 @@ async function connect(spec: LoadSpec): Promise<Write> {
       return async (client, n) => {
         const body = configMap(`${prefix}${n}`, value.toString('latin1'));
         const answer = await present(shared, client % shared.length).post(path, body);
-        if (answer.status !== 201) throw new Error(`a create was answered ${answer.status}: ${answer.body}`);
+        if (answer.status !== 201) throw new Error(`a create returned ${answer.status}: ${answer.body}`);
       };
     }
   }

@@ -85,7 +85,7 @@ async function startLog(dir: string): Promise<RunningLog> {
   const leads = new Promise<number>((done, fail) => {
     children.forEach((child, at) => {
       child.on('message', (message: { leads: number }) => done(message.leads));
-      child.on('exit', (code) => fail(new Error(`a member of the log ended with ${code}`)));
+      child.on('exit', (code) => fail(new Error(`a log member exited with ${code}`)));
       child.send({ dir: dirs[at], port: ports[at], members });
     });
   });

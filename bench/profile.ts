@@ -30,7 +30,7 @@ const parts: readonly (readonly [part: string, of: RegExp])[] = [
 /** The largest share first. `dir`: what `--cpu-prof-dir` named, with one profile in it. */
 export function sharesIn(dir: string): readonly (readonly [part: string, share: number])[] {
   const [file] = readdirSync(dir).filter((name) => name.endsWith('.cpuprofile'));
-  if (file === undefined) throw new Error('the program has left no profile');
+  if (file === undefined) throw new Error('the program wrote no profile');
   const { nodes, samples, timeDeltas } = JSON.parse(readFileSync(join(dir, file), 'utf8')) as Profile;
   const partOf = new Map(nodes.map(({ id, callFrame }) => [id, named(callFrame)]));
   const sums = new Map<string, number>();

@@ -24,7 +24,7 @@ export async function connectRest(to: RestEndpoint, identity: RestIdentity): Pro
   socket.setNoDelay(true);
   try {
     await new Promise<void>((done, fail) => {
-      socket.setTimeout(timeoutMs, () => fail(new Error(`${to.host}:${to.port} does not let us in`)));
+      socket.setTimeout(timeoutMs, () => fail(new Error(`${to.host}:${to.port} refused access`)));
       socket.once('secureConnect', done);
       socket.once('error', fail);
     });

@@ -58,8 +58,8 @@ const bench = (those: readonly World[]): Promise<void> => inScratch('sim', async
     shares.push(`  time of ${name}: ${sharesIn(into).map(([part, share]) =>
       `${part} ${Math.round(share * 100)} %`).join(', ')}`);
   }
-  printTable('sim: simulated over real time, on one core',
-    ['', 'median', 'min', 'max', 'of what is wanted', 'events/s'], rows);
+  printTable('sim: simulated time / real time, on one core',
+    ['', 'median', 'min', 'max', 'ratio to target', 'events/s'], rows);
   for (const line of shares) console.log(line);
 });
 

@@ -49,13 +49,13 @@ async function measure(cluster: Cluster, pods: number): Promise<void> {
   await each(pods, 256, connections, (n, connection) => create(connection, `p-${n}`));
   const grown = (residentBytes(peer.pid()) ?? 0) - before;
   await Promise.all([stallMs(peer), stallMs(idle)]);
-  const title = `${count(pods)} pods in the state of three peers, at a follower`;
+  const title = `${count(pods)} pods stored on three peers, measured at a follower`;
   const lists: string[][] = [];
   for (const [form, accept] of forms) {
     for (const time of ['first', 'again']) {
       const startedMs = performance.now(), answer = await connections[0]?.call('GET', podsPath, { accept });
       const tookMs = performance.now() - startedMs;
-      if (answer?.status !== 200) throw new Error(`a list was answered ${answer?.status ?? 0}`);
+      if (answer?.status !== 200) throw new Error(`a list returned ${answer?.status ?? 0}`);
       lists.push([form, time, ms(tookMs), (answer.bytes / 2 ** 20).toFixed(1), ...await stallOf(peer),
         ms(await stallMs(idle))]);
     }
@@ -98,7 +98,7 @@ function pod(name: string): string {
 
 async function create(connection: Client, name: string): Promise<void> {
   const { status, text } = await connection.call('POST', podsPath, sent, pod(name));
-  if (status !== 201) throw new Error(`a create was answered ${status}: ${text}`);
+  if (status !== 201) throw new Error(`a create returned ${status}: ${text}`);
 }
 
 async function ratesOf(

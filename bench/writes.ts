@@ -101,7 +101,7 @@ async function createSurely(
       return '';
     }
     if (answer !== null && answer.status !== 503 && answer.status !== 504 && answer.status !== 429) {
-      throw new Error(`the create of ${name} was answered ${answer.status}: ${answer.body}`);
+      throw new Error(`the create of ${name} returned ${answer.status}: ${answer.body}`);
     }
     // 503 says that nothing was done, or that it is applied and its outcome unknown: taken as the worse.
     if (answer?.status !== 429) {

@@ -18,7 +18,7 @@ export function openAudit(settings: AuditSettings | null, log: (line: string) =>
   if (settings === null) return null;
   const { policyFile, logPath, maxSizeMB, maxBackups } = settings;
   const policy = readAuditPolicy(documentIn(policyFile));
-  if (!('rules' in policy)) throw new Error(`${policyFile} is no audit policy: ${policy.join('; ')}`);
+  if (!('rules' in policy)) throw new Error(`${policyFile} is not a valid audit policy: ${policy.join('; ')}`);
   const bytesMax = (maxSizeMB === 0 ? maxSizeMBDefault : maxSizeMB) * 1024 * 1024;
   return { policy, log: openAuditLog({ path: logPath, bytesMax, backupsMax: maxBackups }, log) };
 }

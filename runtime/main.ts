@@ -276,7 +276,7 @@ function traceTo(log: (line: string) => void): Ports['trace']['event'] {
       told = String(fields['reason']);
       log(`can't join yet: ${told}; trying again`);
     }
-    if (what === 'panicked') log(`a bug, please report it: ${fields['request']}: ${fields['why']}`);
+    if (what === 'panicked') log(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
     if (!wanted.has(area) && !wanted.has('all')) return;
     log(`${area} ${what} ${
       Object.entries(fields).map(([key, value]) => `${key}=${String(value)}`).join(' ')}`);

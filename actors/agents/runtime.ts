@@ -69,9 +69,10 @@ export function createRuntimeCalls(core: Core): RuntimeCalls {
     families: () => [
       { name: 'kubelet_runtime_operations_total', type: 'counter', help: 'Calls to the container runtime.',
         samples: samples(({ seconds }) => seconds.count) },
-      { name: 'kubelet_runtime_operations_errors_total', type: 'counter', help: 'Those of them that failed.',
+      { name: 'kubelet_runtime_operations_errors_total', type: 'counter', help: 'Failed container runtime calls.',
         samples: samples(({ errors }) => errors).filter(({ value }) => value > 0) },
-      { name: 'kubelet_runtime_operations_duration_seconds', type: 'histogram', help: 'How long they took.',
+      { name: 'kubelet_runtime_operations_duration_seconds', type: 'histogram',
+        help: 'Duration of calls to the container runtime, in seconds.',
         samples: samples(({ seconds }) => seconds) },
     ],
   };

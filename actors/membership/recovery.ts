@@ -20,7 +20,7 @@ export function recoveryOf(
   const live = status.members.filter(({ id, liveness }) => id === status.id || liveness !== 'dead');
   if (leader !== null) {
     const who = status.members.find(({ id }) => id === leader)?.name ?? leader;
-    return { obstacle: `${who} leads: there is nothing to recover` };
+    return { obstacle: `${who} is the leader: there is nothing to recover` };
   }
   const voters = status.members.filter(({ voter }) => voter);
   const reached = voters.filter((voter) => live.includes(voter));

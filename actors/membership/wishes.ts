@@ -68,6 +68,6 @@ export function obstacle(
   }
   if (isQuorate(others, live) || learners.length > 0) return null;
   const lost = others.filter(({ id, voter }) => voter && !live.has(id)).map(({ name }) => name).sort();
-  return `without it there would be no quorum, for these voters are out of reach: ${lost.join(', ')}; `
-    + 'bring them back, or take them out first';
+  return `the cluster would lose its quorum, because these voters are unreachable: ${lost.join(', ')}; `
+    + 'bring them back, or remove them first';
 }

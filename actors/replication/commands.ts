@@ -184,14 +184,14 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       const tooOld = !applied.outcome.ok && applied.outcome.refusal.reason === 'TooOld';
       if (tooOld && !applied.duplicate && id.incarnation < lastRun()) {
         return finish(entry,
-          unavailable('it was numbered as in a former run; nothing was changed, try again'));
+          unavailable('the write reused an ID from before a restart; nothing was changed, try again'));
       }
-      finish(entry, applied.duplicate ? uncertain('it was applied, but its outcome is not known')
+      finish(entry, applied.duplicate ? uncertain('the write was applied, but its result is unknown')
         : applied.outcome);
     },
     installed(wasApplied) {
       for (const entry of [...pending.values()]) {
-        if (wasApplied(entry.id)) finish(entry, uncertain('it was applied, but its outcome is not known'));
+        if (wasApplied(entry.id)) finish(entry, uncertain('the write was applied, but its result is unknown'));
       }
     },
     inFlight: () => pending.size,
@@ -200,8 +200,8 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
 
 function expired(entry: Pending): SubmitOutcome {
   return entry.uncertain === 0
-    ? unavailable('the leader did not take it; nothing was changed')
-    : uncertain('no quorum confirmed it in time; it may still be applied');
+    ? unavailable('the leader did not accept the write; nothing was changed')
+    : uncertain('no quorum confirmed the write in time; it may still be applied');
 }
 
 export function unavailable(message: string): SubmitOutcome {
@@ -212,7 +212,7 @@ function uncertain(message: string): SubmitOutcome {
   return { ok: false, refusal: { reason: 'Unavailable', message, uncertain: true } };
 }
 
-const full = unavailable('the cluster\'s state is full: nothing new is stored until something is deleted '
+const full = unavailable('the cluster\'s state is full: delete some objects to make room for new ones '
   + `(${limits.stateBytesMax >> 20} MiB at most)`);
 
 const overloaded: SubmitOutcome = {

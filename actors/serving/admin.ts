@@ -41,7 +41,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     if (member === undefined) return failure(404, 'NotFound', `no member is named "${wanted}"`);
     if (!fresh) {
       return failure(503, 'ServiceUnavailable',
-        `no leader; voters out of reach: ${hooks.unreachable().join(', ') || 'none known'}`);
+        `no leader; unreachable voters: ${hooks.unreachable().join(', ') || 'none known'}`);
     }
     const obstacle = hooks.obstacle(member.id);
     if (obstacle !== null) return failure(409, 'Conflict', `${wanted} cannot leave: ${obstacle}`);
@@ -75,11 +75,11 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       respond(json(loop(), 200));
     } else if (request.path === '/shoal/v1/leave' && request.method === 'POST') {
       const name = nameIn(request.body);
-      if (name === null) respond(failure(400, 'BadRequest', 'the body is no JSON object with a "name"'));
+      if (name === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
       else hooks.fresh((fresh) => respond(leave(name, fresh)));
     } else if (request.path === '/shoal/v1/recover' && request.method === 'POST') {
       const names = namesIn(request.body);
-      if (names === null) respond(failure(400, 'BadRequest', 'the body is no JSON object with "members"'));
+      if (names === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with "members"'));
       else respond(recover(names));
     } else if (request.path === '/shoal/v1/rotate-token-keys' && request.method === 'POST') {
       rotateTokenKeys(core, hooks.submit, respond);

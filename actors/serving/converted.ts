@@ -82,4 +82,4 @@ export function createConverted(
 const errorLine = ({ problem }: Problem): string => `${JSON.stringify({ type: 'ERROR', object: problem })}\n`;
 
 const gaveUp = `{"type":"ERROR","object":${
-  failure(504, 'Timeout', 'the conversion of what changed took too long').body.trim()}}\n`;
+  failure(504, 'Timeout', 'timed out converting the changed objects').body.trim()}}\n`;

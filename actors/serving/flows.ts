@@ -68,7 +68,7 @@ export function createFlows(core: Core, hooks: FlowHooks): Flows {
     const all = [...sessions.values()];
     if (all.length >= limits.streamRequestsMax) return 'too many streams on this peer; try another';
     if (all.filter((session) => session.user === user).length >= limits.streamRequestsPerUserMax) {
-      return `too many streams of user "${user}" on this peer; end some first`;
+      return `too many streams of user "${user}" on this peer; close some first`;
     }
     return from === null || flowsTo(from) < limits.flowsPerPeerMax ? null
       : 'too many streams between this peer and the one that runs the pod; try another peer';
@@ -226,7 +226,7 @@ export function createFlows(core: Core, hooks: FlowHooks): Flows {
       case 'flow-output':
         if (incoming.sequence !== asked.expected) {
           drop(session, number);
-          return finish(session, number, failedFlow('a part was lost on the way; please try again'));
+          return finish(session, number, failedFlow('stream data was lost between peers; please try again'));
         }
         asked.expected += 1;
         listen(session, asked, false);
@@ -278,5 +278,5 @@ function refusedResponse(end: FlowEnd): ApiResponse {
     const headers = { 'content-type': 'text/plain; charset=utf-8' };
     return { status: 500, headers, body: `${end.message}\n` };
   }
-  return failure(500, 'InternalError', end.type === 'failed' ? end.message : 'the stream ended at once');
+  return failure(500, 'InternalError', end.type === 'failed' ? end.message : 'the stream closed immediately');
 }

@@ -33,7 +33,7 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
 }
 
 const buildInfo: Family = {
-  name: 'kubernetes_build_info', type: 'gauge', help: 'The version that is served, as a label of 1.',
+  name: 'kubernetes_build_info', type: 'gauge', help: 'Always 1; the labels give the Kubernetes version.',
   samples: [{
     labels: {
       git_version: versionInfo.gitVersion, major: versionInfo.major, minor: versionInfo.minor,
@@ -52,9 +52,9 @@ function ofState(core: Core): readonly Family[] {
   const named = ({ group, resource }: (typeof counts)[number]): string =>
     group === '' ? resource : `${resource}.${group}`;
   return [
-    { name: 'apiserver_resource_objects', type: 'gauge', help: 'Objects in the state, by kind.',
+    { name: 'apiserver_resource_objects', type: 'gauge', help: 'Number of stored objects, by resource.',
       samples: counts.map(({ group, resource, value }) => ({ labels: { group, resource }, value })) },
-    { name: 'apiserver_storage_objects', type: 'gauge', help: 'The same, as it was named before v1.34.',
+    { name: 'apiserver_storage_objects', type: 'gauge', help: 'Number of stored objects (the name before v1.34).',
       samples: counts.map((each) => ({ labels: { resource: named(each) }, value: each.value })) },
   ];
 }
@@ -76,26 +76,26 @@ function ofLeader(figures: LeaderFigures | null): readonly Family[] {
   const queues = (value: (queue: LeaderFigures['queues'][number]) => number): readonly Sample[] =>
     figures.queues.map((queue) => ({ labels: { name: queue.name }, value: value(queue) }));
   return [
-    { name: 'scheduler_pending_pods', type: 'gauge', help: 'Pods without a node, by what they wait for.',
+    { name: 'scheduler_pending_pods', type: 'gauge', help: 'Number of unscheduled pods, by queue.',
       samples: samplesOf('queue', pending) },
-    { name: 'scheduler_schedule_attempts_total', type: 'counter', help: 'Tries to place a pod, by outcome.',
+    { name: 'scheduler_schedule_attempts_total', type: 'counter', help: 'Scheduling attempts, by result.',
       samples: Object.entries(attempts).map(([result, value]) =>
         ({ labels: { profile: 'default-scheduler', result }, value })) },
-    { name: 'workqueue_depth', type: 'gauge', help: 'Keys that wait for a controller.',
+    { name: 'workqueue_depth', type: 'gauge', help: 'Current depth of the work queue.',
       samples: queues(({ depth }) => depth) },
-    { name: 'workqueue_adds_total', type: 'counter', help: 'How often a key came into the queue.',
+    { name: 'workqueue_adds_total', type: 'counter', help: 'Keys added to the work queue.',
       samples: queues(({ adds }) => adds) },
-    { name: 'workqueue_retries_total', type: 'counter', help: 'Of these, after what was written was refused.',
+    { name: 'workqueue_retries_total', type: 'counter', help: 'Keys requeued after a rejected write.',
       samples: queues(({ retries }) => retries) },
   ];
 }
 
 function ofKubelet(core: Core, { pods, containers }: KubeletFigures): readonly Family[] {
   return [
-    { name: 'kubelet_node_name', type: 'gauge', help: 'The name of the node, as a label of 1.',
+    { name: 'kubelet_node_name', type: 'gauge', help: 'Always 1; the label gives the node name.',
       samples: [{ labels: { node: core.config.name }, value: 1 }] },
-    single('kubelet_running_pods', 'gauge', 'Pods whose sandbox runs here.', pods),
-    { name: 'kubelet_running_containers', type: 'gauge', help: 'Containers here, by their state.',
+    single('kubelet_running_pods', 'gauge', 'Pods with a running sandbox on this node.', pods),
+    { name: 'kubelet_running_containers', type: 'gauge', help: 'Containers on this node, by state.',
       samples: samplesOf('container_state', containers) },
   ];
 }
@@ -109,20 +109,20 @@ function ofLog(core: Core, status: PeerStatus): readonly Family[] {
     kinds.set(key, { ...one, value: one.value + 1 });
   }
   return [
-    single('shoal_log_term', 'gauge', 'The term of the log.', term),
-    single('shoal_log_last_index', 'gauge', 'The newest entry that this peer holds.', lastIndex),
-    single('shoal_log_commit_index', 'gauge', 'The newest entry that it knows to be committed.', commit),
-    single('shoal_log_applied_index', 'gauge', 'The newest entry that its state holds.', applied),
-    single('shoal_has_leader', 'gauge', '1 where it knows of a leader.', Number(leader !== null)),
-    single('shoal_is_leader', 'gauge', '1 where it leads.', Number(leader === core.self)),
-    single('shoal_has_quorum', 'gauge', '1 where it can write.', Number(quorum)),
+    single('shoal_log_term', 'gauge', 'Current term of the replicated log.', term),
+    single('shoal_log_last_index', 'gauge', 'Index of the last log entry on this peer.', lastIndex),
+    single('shoal_log_commit_index', 'gauge', 'Index of the last entry known to be committed.', commit),
+    single('shoal_log_applied_index', 'gauge', 'Index of the last applied entry.', applied),
+    single('shoal_has_leader', 'gauge', '1 if this peer knows of a leader.', Number(leader !== null)),
+    single('shoal_is_leader', 'gauge', '1 if this peer is the leader.', Number(leader === core.self)),
+    single('shoal_has_quorum', 'gauge', '1 if this peer can accept writes.', Number(quorum)),
     single('shoal_failures_survived', 'gauge', 'Members that may fail before writes stop.', survives),
-    { name: 'shoal_members', type: 'gauge', help: 'Members, by what they do and how they are.',
+    { name: 'shoal_members', type: 'gauge', help: 'Number of members, by role and liveness.',
       samples: [...kinds.values()] },
     ...network === null ? [] : [
-      single('shoal_network_received_bytes_total', 'counter', 'From other peers.', network.bytesIn),
-      single('shoal_network_sent_bytes_total', 'counter', 'To other peers.', network.bytesOut),
-      single('shoal_network_dropped_frames_total', 'counter', 'That could not be sent.', network.dropped),
+      single('shoal_network_received_bytes_total', 'counter', 'Bytes received from other peers.', network.bytesIn),
+      single('shoal_network_sent_bytes_total', 'counter', 'Bytes sent to other peers.', network.bytesOut),
+      single('shoal_network_dropped_frames_total', 'counter', 'Frames that could not be sent.', network.dropped),
     ],
   ];
 }
@@ -133,11 +133,11 @@ function ofProcess(figures: ProcessFigures | null): readonly Family[] {
   const known = (name: string, help: string, value: number | null): readonly Family[] =>
     value === null ? [] : [single(name, 'gauge', help, value)];
   return [
-    single('process_cpu_seconds_total', 'counter', 'CPU time, of the user and the system.', cpuSeconds),
-    single('process_start_time_seconds', 'gauge', 'When it began, since the epoch.', startedAtSeconds),
-    single('process_resident_memory_bytes', 'gauge', 'Memory that it holds.', residentBytes),
-    ...known('process_virtual_memory_bytes', 'Memory that it could reach.', virtualBytes),
-    ...known('process_open_fds', 'Files and sockets that it holds open.', openFiles),
-    ...known('process_max_fds', 'Files and sockets that it may hold open.', openFilesMax),
+    single('process_cpu_seconds_total', 'counter', 'User and system CPU time, in seconds.', cpuSeconds),
+    single('process_start_time_seconds', 'gauge', 'Process start time, in Unix seconds.', startedAtSeconds),
+    single('process_resident_memory_bytes', 'gauge', 'Resident memory, in bytes.', residentBytes),
+    ...known('process_virtual_memory_bytes', 'Virtual memory, in bytes.', virtualBytes),
+    ...known('process_open_fds', 'Number of open file descriptors.', openFiles),
+    ...known('process_max_fds', 'Limit on open file descriptors.', openFilesMax),
   ];
 }

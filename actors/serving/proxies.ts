@@ -130,6 +130,6 @@ const unheard = (why: string): ApiResponse => plainText(503, `error trying to re
 const redirected = plainText(502, 'the backend attempted to redirect this request, which is not permitted\n');
 
 const noStatus = (status: number): ApiResponse =>
-  plainText(502, `the backend answered with ${status}, which is no status of an answer\n`);
+  plainText(502, `the backend answered with ${status}, which is not a valid response status\n`);
 
 const tooSlow = failure(504, 'Timeout', deadlineExceeded);

@@ -110,19 +110,19 @@ export function createRequestFigures(
       observe(series.seconds, (core.now() - sinceMs) / 1000);
     },
     families: () => [
-      { name: 'apiserver_request_total', type: 'counter', help: 'Requests that were answered, by code.',
+      { name: 'apiserver_request_total', type: 'counter', help: 'Completed API requests, by status code.',
         samples: counted().flatMap(({ labels, codes }) =>
           [...codes].map(([code, value]) => ({ labels: { code: String(code), ...labels }, value }))) },
-      { name: 'apiserver_request_duration_seconds', type: 'histogram', help: 'How long answers took.',
+      { name: 'apiserver_request_duration_seconds', type: 'histogram', help: 'API request latency, in seconds.',
         samples: counted().filter(({ seconds }) => seconds.count > 0)
           .map(({ labels, seconds }) => ({ labels, value: seconds })) },
-      { name: 'apiserver_request_aborts_total', type: 'counter', help: 'Clients that did not wait.',
+      { name: 'apiserver_request_aborts_total', type: 'counter', help: 'Requests aborted by the client.',
         samples: counted().filter(({ aborts }) => aborts > 0)
           .map((series) => ({ labels: about(series), value: series.aborts })) },
-      { name: 'apiserver_current_inflight_requests', type: 'gauge', help: 'Requests that wait for an answer.',
+      { name: 'apiserver_current_inflight_requests', type: 'gauge', help: 'API requests in progress.',
         samples: (['mutating', 'readOnly'] as const)
           .map((kind) => ({ labels: { request_kind: kind }, value: underWay(kind) })) },
-      { name: 'apiserver_longrunning_requests', type: 'gauge', help: 'Watches and other streams.',
+      { name: 'apiserver_longrunning_requests', type: 'gauge', help: 'Open watches and other streams.',
         samples: streaming() },
     ],
   };

@@ -43,7 +43,7 @@ export function createServedFlows(core: Core, hooks: FlowHooks): ServedFlows {
     drop((each) => each.to === to && runOf(each.flow) !== run);
     const ofPeer = [...all.values()].filter((each) => each.to === to).length;
     if (all.size >= limits.flowsServedMax || ofPeer >= limits.flowsPerPeerMax) {
-      return output(served, { type: 'end', end: failedFlow('too many streams on the peer of the pod') });
+      return output(served, { type: 'end', end: failedFlow('too many streams on the node that runs the pod') });
     }
     const target = hooks.target(streams, port);
     if (target === null) return output(served, { type: 'end', end: notThere(streams) });
@@ -77,7 +77,7 @@ export function createServedFlows(core: Core, hooks: FlowHooks): ServedFlows {
       else output(served, { type: 'data', channel: 'stdout', data: noData });
     } else {
       drop((each) => each === served);
-      output(served, { type: 'end', end: failedFlow('a part was lost on the way; please try again') });
+      output(served, { type: 'end', end: failedFlow('stream data was lost between peers; please try again') });
     }
     return true;
   }

@@ -83,7 +83,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   function request(incoming: ApiRequest): void {
     if (live.size >= limits.requestsInFlightMax + parts.watches.count() + parts.proxies.count()) {
       core.ports.clients.respond(incoming.id, failure(429, 'TooManyRequests',
-        'this peer serves as many requests as it can; please try again later'));
+        'this peer is handling too many requests; please try again later'));
       return;
     }
     live.set(incoming.id, { flow: '', headers: {} });
@@ -100,7 +100,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       const second = identified(incoming);
       if (!isTokenRefusal(second)) return enter(second);
       if (result === 'fresh') turnAway(incoming);
-      else respond(incoming.id, unavailableResponse('no leader confirmed whom this token stands for'));
+      else respond(incoming.id, unavailableResponse('the token could not be verified with a leader'));
     });
   }
 
@@ -161,7 +161,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     }
     if (read === 'stale' && core.state.revision === 0) {
       return respond(incoming.id,
-        unavailableResponse('this peer has not learned the state of the cluster yet'));
+        unavailableResponse('this peer has not caught up with the cluster yet'));
     }
     const asked = identified(incoming);
     if (isTokenRefusal(asked)) return respond(incoming.id, unauthorizedResponse());
@@ -247,7 +247,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   /** How old an answer of this peer may be. */
   function staleness(): string {
     const { sinceMs, unreachable: voters } = parts.isolation();
-    const text = `this peer has no quorum (voters out of reach: ${voters.join(', ') || 'none known'}); `
+    const text = `this peer has no quorum (unreachable voters: ${voters.join(', ') || 'none known'}); `
       + (sinceMs === null ? `the answer is older than this peer's start, ${seconds(core.now())} ago`
         : `the answer is ${seconds(sinceMs)} old`);
     return `299 - "${text}"`;

@@ -207,7 +207,7 @@ export function createLogStreams(core: Core, hooks: StreamHooks): LogStreams {
       return;
     }
     const whole = incoming.sequence === reading.expected;
-    const lost = 'a part was lost on the way; please try again';
+    const lost = 'stream data was lost between peers; please try again';
     if (incoming.kind === 'logs-end') return finish(reading.id, incoming.error ?? (whole ? null : lost));
     if (!whole) {
       cancel(reading);

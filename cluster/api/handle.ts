@@ -153,7 +153,7 @@ function converting(writing: Writing): Answer {
     }
     if (wanted !== goOn) return wanted;
   }
-  return problem(500, '', 'the object has no end of conversions');
+  return problem(500, '', 'the object needs too many conversions');
 }
 
 /** Nothing is left to be made later, from objects that are not converted by then. */
@@ -181,7 +181,7 @@ function convertingLater(result: Watching, conversions: Conversions): ApiResult 
       conversions.forget();
       return wanted ?? lines;
     }
-    return problem(500, '', 'the object has no end of conversions');
+    return problem(500, '', 'the object needs too many conversions');
   };
   // What the stored object has says nothing of what the converted one will have.
   return { ...result, watch: { ...watch, later, only: null } };

@@ -44,7 +44,7 @@ export class Wanted extends Problem {
   constructor(calls: readonly Callout[]) {
     super({
       kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure', code: 500, reason: 'InternalError',
-      message: 'Internal error occurred: this peer calls nobody',
+      message: 'Internal error occurred: this peer cannot make outbound calls',
     });
     this.calls = calls;
   }

@@ -15,7 +15,7 @@ const peersMax = 20;
 export const portMax = 65_535;
 
 export function number(text: string): number {
-  if (!/^\d+$/.test(text)) throw new WrongCall('It is a whole number.');
+  if (!/^\d+$/.test(text)) throw new WrongCall('Expected a whole number.');
   return Number(text);
 }
 
@@ -25,7 +25,7 @@ export const peers = (text: string): number => between(text, 1, peersMax);
 
 function between(text: string, min: number, max: number): number {
   const value = number(text);
-  if (value < min || value > max) throw new WrongCall(`It is a number from ${min} to ${max}.`);
+  if (value < min || value > max) throw new WrongCall(`Expected a number from ${min} to ${max}.`);
   return value;
 }
 
@@ -37,7 +37,7 @@ export function nodeAddress(text: string): string {
 
 /** One more of them: the certificate of the API names each by its address. */
 export function apiHosts(text: string, before: readonly string[] = []): readonly string[] {
-  if (isIP(text) === 0) throw new WrongCall('It is an IP address.');
+  if (isIP(text) === 0) throw new WrongCall('Expected an IP address.');
   return [...before, text];
 }
 
@@ -85,21 +85,21 @@ export function nodeLabels(text: string, before: Readonly<Record<string, string>
 function hostOf(text: string): string {
   const [, v6, name, port] = /^(?:\[([^\]]+)\]|([^:\s/[\]]+)):(\d+)$/.exec(text) ?? [], host = v6 ?? name;
   if (host !== undefined && Number(port) >= 1 && Number(port) <= portMax) return host;
-  throw new WrongCall(`It reads HOST:PORT, as 192.0.2.1:7443, with a port from 1 to ${portMax}.`);
+  throw new WrongCall(`Expected HOST:PORT, such as 192.0.2.1:7443, with a port from 1 to ${portMax}.`);
 }
 
 /** In milliseconds. */
 export function duration(text: string): number {
   const parts = /^(\d+)([smhd])$/.exec(text);
   const unit = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }[parts?.[2] ?? ''];
-  if (parts === null || unit === undefined) throw new WrongCall('It is a duration, as 30m, 24h or 7d.');
+  if (parts === null || unit === undefined) throw new WrongCall('Expected a duration, such as 30m, 24h or 7d.');
   return Number(parts[1]) * unit;
 }
 
 /** As in a manifest. */
 const quantity = (of: (text: string) => number | null) => (text: string): number => {
   const value = of(text);
-  if (value === null || value <= 0) throw new WrongCall('It is a quantity, as 4, 500m or 8Gi.');
+  if (value === null || value <= 0) throw new WrongCall('Expected a quantity, such as 4, 500m or 8Gi.');
   return value;
 };
 export const milli = quantity(quantityMilli), bytes = quantity(quantityValue);

@@ -7,11 +7,11 @@ import { WrongCall } from './arguments.ts';
 /** Goes on once whoever sits at the terminal has typed that name; `before` says what is about to happen. */
 export async function agreed(name: string, before = ''): Promise<void> {
   if (!process.stdin.isTTY) {
-    throw new WrongCall('nothing was changed: say --yes to go on without a question');
+    throw new WrongCall('nothing was changed: pass --yes to continue without confirmation');
   }
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
-    const typed = await terminal.question(`${before}Type ${name} to go on: `);
+    const typed = await terminal.question(`${before}Type ${name} to continue: `);
     if (typed.trim() !== name) throw new Error('nothing was changed');
   } finally {
     terminal.close();

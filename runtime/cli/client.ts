@@ -145,6 +145,6 @@ export function findKubeconfig({ kubeconfig, dir }: ClientFlags): string {
   const candidates = named.length > 0 ? named : ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig')];
   const found = candidates.find((path) => existsSync(path));
   if (found !== undefined) return found;
-  throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which is not there`
+  throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
     : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
 }

@@ -69,7 +69,7 @@ export async function dev(flags: DevFlags): Promise<void> {
   for (let n = 1; n <= session.peers; n++) {
     const pid = runningPeer(homeOf(session, n));
     if (pid !== null) {
-      throw new Error(`peer-${n} in ${session.dir} is running already, as process ${pid}; `
+      throw new Error(`peer-${n} in ${session.dir} is already running, as process ${pid}; `
         + 'stop it first, or choose another --dir and --api-port');
     }
   }
@@ -96,7 +96,7 @@ function peersOf(dir: string, wanted: number | undefined): number {
   if (wanted === undefined) return Math.max(peersDefault, last(homes));
   if (wanted >= last(members)) return wanted;
   throw new Error(`${dir} holds a cluster of ${members.length} peers, up to peer-${last(members)}: `
-    + 'leave out --peers, and all are started; or choose another --dir');
+    + 'omit --peers to start them all, or choose another --dir');
 }
 
 /** As far as its directory knows: it may have been taken out while it was down. */
@@ -112,7 +112,7 @@ async function run(session: Session): Promise<void> {
   const all = Array.from({ length: peers }, (_, at) => at + 1);
   const members = all.filter((n) => isMember(homeOf(session, n))), [first = 1] = members;
   if (members.length === 0 && all.some((n) => wasMember(homeOf(session, n)))) {
-    throw new Error(`no peer in ${dir} is a member of its cluster any more: remove ${dir} to begin anew`);
+    throw new Error(`no peer in ${dir} is a member of its cluster any more: remove ${dir} to start over`);
   }
   const containers = runtime === 'docker' ? 'Docker' : 'processes, no Docker engine is used';
   for (const n of members.length === 0 ? [first] : members) {
@@ -152,9 +152,9 @@ async function findDoor(session: Session): Promise<Door> {
     }
     session.progress.step('waiting for a leader');
   }
-  throw new Error(`no leader within ${startTimeoutMs / 1_000} s; see DIR/peer-i/log.txt. Where too many `
-    + `peers are gone for good, start one that is left by hand and call \`${shoal} recover\`, or remove ${
-      session.dir} to begin anew`);
+  throw new Error(`no leader within ${startTimeoutMs / 1_000} s; see DIR/peer-i/log.txt. If too many `
+    + `peers are gone for good, start a surviving one by hand and run \`${shoal} recover\`, or remove ${
+      session.dir} to start over`);
 }
 
 /** Has a peer come in that is new, has left, or lost its directory; what it was before is forgotten. */
@@ -234,7 +234,7 @@ function launch(session: Session, n: number): Promise<void> {
     };
     child.stdout?.on('data', keep);
     child.stderr?.on('data', keep);
-    const timer = setTimeout(() => fail(new Error(`${name} does not serve its API; it said:\n${output}`)),
+    const timer = setTimeout(() => fail(new Error(`${name} did not start its API; its output:\n${output}`)),
       startTimeoutMs);
     let served = false;
     child.on('message', () => {
@@ -252,7 +252,7 @@ function launch(session: Session, n: number): Promise<void> {
       // On a machine of its own the table of a killed peer waits for its return; here it would stand before
       // those of the others, with backends that are no more.
       if (!session.stopping) void releaseTrafficOf(home);
-      fail(new Error(`${name} ended (${signal ?? `exit ${code}`}) before it served its API; it said:\n${
+      fail(new Error(`${name} ended (${signal ?? `exit ${code}`}) before its API started; its output:\n${
         output}`));
     });
   });
@@ -263,7 +263,7 @@ const extension = import.meta.url.endsWith('.ts') ? '.ts' : '.js';
 /** What is said of a peer that nobody told `dev` to stop. */
 function obituary(session: Session, name: string, code: number | null, signal: string | null): string {
   if (readSettings(join(session.dir, name))?.membership === 'left') {
-    return `${name} has left the cluster; it is let in again when all of this is started anew`;
+    return `${name} has left the cluster; restart shoal dev to add it again`;
   }
   const end = signal !== null ? 'was killed' : code === 0 ? 'was stopped' : `ended with exit code ${code}`;
   return `${name} ${end}; bring it back with: ${startOf(session, name)}`;
@@ -324,7 +324,7 @@ async function stopAll(session: Session): Promise<void> {
   await Promise.all([...session.children.values()].map((child) => stopChild(child)));
   for (let n = 1; n <= session.peers; n++) {
     const home = homeOf(session, n), pid = runningPeer(home);
-    if (pid !== null) console.log(`peer-${n} was started by hand and goes on: process ${pid}`);
+    if (pid !== null) console.log(`peer-${n} was started by hand and is still running: process ${pid}`);
     else await removePods(home, (line) => console.log(`peer-${n}: ${line}`));
   }
 }

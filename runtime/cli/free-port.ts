@@ -26,9 +26,9 @@ export async function mustBeFree(at: string, what: string, flag: string): Promis
     await freePort(Number(at.slice(cut + 1)), host);
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'another program listens there'
+    const why = code === 'EADDRINUSE' ? 'the port is already in use'
       : code === 'EADDRNOTAVAIL' ? 'this machine has no such address'
-        : code === 'EACCES' ? 'this user may not listen there' : message;
-    throw new Error(`${what} can't be served at ${at}: ${why}; choose another place with ${flag}`);
+        : code === 'EACCES' ? 'permission denied' : message;
+    throw new Error(`${what} can't be served at ${at}: ${why}; choose another address with ${flag}`);
   }
 }

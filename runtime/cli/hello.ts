@@ -28,10 +28,10 @@ export async function hello(kubeconfig: string, progress: Progress): Promise<voi
   const [url = '', ...others] = await addresses(client);
   const page = await fetchPage(url);
   if (!page.startsWith(greeting)) {
-    throw new Error(`${url} is answered by another program: free that port, and start again`);
+    throw new Error(`${url} is answered by another program: free that port and try again`);
   }
   progress.done(`${url} answers through its Service: ${page.trim()}`);
-  if (others.length > 0) progress.note(`${others.slice(0, shownMax).join(' and ')} too, whichever peer dies`);
+  if (others.length > 0) progress.note(`${others.slice(0, shownMax).join(' and ')} too, even if a peer fails`);
 }
 
 /** From the sources two folders up, from dist three. */

@@ -21,7 +21,7 @@ export async function leave(
     if (revokesCaller) {
       console.log(`${path} was copied from ${wanted} and will be revoked. To keep it, run \`shoal certs renew\` first.`);
     }
-    await agreed(wanted, `${wanted} will leave the cluster for good, and its pods with it. `);
+    await agreed(wanted, `${wanted} will be removed from the cluster permanently, along with its pods. `);
   }
   const answer = await client.json<{ message: string }>('POST', '/shoal/v1/leave',
     name === undefined ? {} : { name });

@@ -43,30 +43,30 @@ function oneLine(text: string): string {
 /** Flags of a peer, for `start` and `join`. Without one, what the directory keeps holds, else the default. */
 function peerFlags(command: Command): Command {
   const common = command
-    .option('--dir <dir>', 'where the peer lives', defaultDir())
-    .option('--name <name>', 'the node\'s name (default: this machine\'s)')
+    .option('--dir <dir>', 'the peer\'s data directory', defaultDir())
+    .option('--name <name>', 'the node\'s name (default: the hostname)')
     .option('--node-ip <ip>', 'the address at which other machines reach this node (default: auto)', nodeAddress)
     .option('--node-labels <key=value,...>', 'labels for the node, such as topology.kubernetes.io/zone=a', nodeLabels)
     .option('--peer <host:port>', 'where to find a member whose address has changed; repeatable', peerAddresses)
     .option('--listen <host:port>', 'where other peers connect (default: 0.0.0.0:7443)', listenAddress)
     .option('--api-host <host...>', 'where the Kubernetes API listens (default: 0.0.0.0)', apiHosts)
-    .option('--api-port <port>', 'its port (default: 6443)', port)
+    .option('--api-port <port>', 'the port of the Kubernetes API (default: 6443)', port)
     .option('--tls-san <name>', 'an extra DNS name or IP address for the API\'s certificate; repeatable', tlsSans)
-    .option('--cpu <quantity>', 'what pods may request in all: 4, 1500m (default: all cores)', milli)
-    .option('--memory <quantity>', 'what pods may request in all: 8Gi (default: all)', bytes)
+    .option('--cpu <quantity>', 'total CPU that pods may request, such as 4 or 1500m (default: all cores)', milli)
+    .option('--memory <quantity>', 'total memory that pods may request, such as 8Gi (default: all)', bytes)
     .option('--system-reserved <list>', 'kept free of pod requests (default: cpu=100m,memory=512Mi)', systemReserved)
     .option('--eviction-hard <list>', 'when to evict pods: "memory.available<500Mi,nodefs.available<5%"', evictionHard)
     .option('--encryption-key-file <file>',
-      'the keys that its data is encrypted with (default: disk.key in --dir)')
-    .addOption(new Option('--runtime <name>', 'what runs containers (default: auto)')
+      'the keys that encrypt the peer\'s data (default: disk.key in --dir)')
+    .addOption(new Option('--runtime <name>', 'the container runtime (default: auto)')
       .choices(['auto', 'docker', 'process']))
     .option('--scheduler-policy <name|file>',
       'how pods are placed while this peer leads: default, best-fit, packing, dot-product, random, or a file')
-    .option('--audit-policy-file <file>', 'which requests are written down: an audit.k8s.io/v1 Policy')
-    .option('--audit-log-path <file>', 'where to; - is the standard output, empty for no more')
-    .option('--audit-log-maxsize <MB>', 'how large the file gets before the next is begun (default: 100)',
+    .option('--audit-policy-file <file>', 'an audit.k8s.io/v1 Policy that selects the requests to log')
+    .option('--audit-log-path <file>', 'the audit log file; - is standard output, "" turns auditing off')
+    .option('--audit-log-maxsize <MB>', 'rotate the audit log at this size (default: 100)',
       number)
-    .option('--audit-log-maxbackup <n>', 'how many such files are kept (default: all)', number);
+    .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
   return addNetworkFlags(common);
 }
 
@@ -74,31 +74,31 @@ function peerFlags(command: Command): Command {
 function clientFlags(command: Command): Command {
   return command
     .option('--kubeconfig <file>',
-      'default: $KUBECONFIG, .shoal/kubeconfig, or that of the peer on this machine')
+      'the kubeconfig to use (default: $KUBECONFIG, .shoal/kubeconfig, or the local peer\'s)')
     .addOption(new Option('--dir <dir>', 'use the kubeconfig in this data directory').conflicts('kubeconfig'))
-    .option('--context <name>', 'which of its peers to ask');
+    .option('--context <name>', 'the kubeconfig context of the peer to contact');
 }
 
 peerFlags(program.command('start').description(
-  'run a peer: a new cluster\'s first, or the one that lives in --dir'))
+  'create a cluster, or restart the peer stored in --dir'))
   .action(async (flags: StartFlags) => (await import('./start.ts')).start(flags));
 
 peerFlags(program.command('join').description('run a new peer that joins a cluster')
-  .argument('<address>', 'host:port where any peer of the cluster listens for peers', address)
-  .requiredOption('--token <token>', 'made by `shoal token create`'))
+  .argument('<address>', 'host:port of any member (its --listen port, 7443 by default)', address)
+  .requiredOption('--token <token>', 'a join token from `shoal token create`'))
   .action(async (address: string, flags: StartFlags & { token: string }) =>
     (await import('./start.ts')).join(address, flags));
 
-const token = program.command('token').description('tokens that let new peers in');
-clientFlags(token.command('create').description('make one and print it')
-  .addOption(new Option('--ttl <duration>', 'how long it is good for: 30m, 7d').argParser(duration)
+const token = program.command('token').description('manage join tokens');
+clientFlags(token.command('create').description('create a join token and print it')
+  .addOption(new Option('--ttl <duration>', 'token lifetime, such as 30m or 7d').argParser(duration)
     .default(duration('24h'), '24h')))
   .action(createToken);
-clientFlags(token.command('list').description('what tokens there are')).action(listTokens);
-clientFlags(token.command('delete').description('make one void')
-  .argument('<token>', 'all of it, or its part before the dot'))
+clientFlags(token.command('list').description('list join tokens')).action(listTokens);
+clientFlags(token.command('delete').description('revoke a join token')
+  .argument('<token>', 'the token, or its ID (the part before the dot)'))
   .action(deleteToken);
-clientFlags(token.command('rotate-keys').description('have another key sign the tokens of ServiceAccounts'))
+clientFlags(token.command('rotate-keys').description('rotate the key that signs ServiceAccount tokens'))
   .action(rotateKeys);
 
 const certs = program.command('certs').description('inspect, renew and rotate certificates and keys');
@@ -113,19 +113,19 @@ clientFlags(certs.command('rotate').description('replace the CA and the signing 
   .action(rotateCertificates);
 
 clientFlags(program.command('status').description(
-  'members, leader, and how many more failures the cluster survives')
+  'show the members, the leader, and how many failures the cluster can survive')
   .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')))
   .action(status);
 
-clientFlags(program.command('leave').description('take a peer out of the cluster, for good')
-  .argument('[name]', 'which (default: the peer that is asked)')
-  .option('-y, --yes', 'do not ask; without a terminal, a peer that is alive leaves only so'))
+clientFlags(program.command('leave').description('permanently remove a peer from the cluster')
+  .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')
+  .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script'))
   .action(leave);
 
 clientFlags(program.command('recover').description(
-  'after the loss of a quorum for good: show what is left, and go on with it')
-  .option('--through <name>', 'the peer whose log counts (default: the one whose log is the longest)')
-  .option('-y, --yes', 'do not ask'))
+  'rebuild the cluster from the surviving peers after a permanent loss of quorum')
+  .option('--through <name>', 'the peer whose log to continue from (default: the one with the longest log)')
+  .option('-y, --yes', 'do not ask for confirmation'))
   .action(recover);
 
 program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine')
@@ -134,12 +134,12 @@ program.command('reset').description('remove a stopped peer, its pods and its ne
   .option('-y, --yes', 'do not ask for confirmation')
   .action(async (flags: ResetFlags) => (await import('./reset.ts')).reset(flags));
 
-program.command('dev').description('a cluster of several peers on this machine')
-  .option('--peers <n>', 'how many (default: as many as live in --dir, at least 3)', peers)
-  .option('--dir <dir>', 'where they live', '.shoal')
-  .addOption(new Option('--runtime <name>', 'what runs containers').choices(['auto', 'docker',
+program.command('dev').description('run a development cluster of several peers on this machine')
+  .option('--peers <n>', 'number of peers (default: as many as --dir holds, at least 3)', peers)
+  .option('--dir <dir>', 'the directory for the peers\' data', '.shoal')
+  .addOption(new Option('--runtime <name>', 'the container runtime').choices(['auto', 'docker',
     'process']).default('auto'))
-  .option('--api-port <port>', 'the first peer\'s; the next has the next', port, 6_443)
+  .option('--api-port <port>', 'the first peer\'s API port; the others use the following ports', port, 6_443)
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 

@@ -25,7 +25,7 @@ export async function recover(flags: RecoverFlags): Promise<void> {
   const led = survivors.find(({ status }) => status.leader !== null);
   if (led !== undefined) {
     const { leader, members } = led.status, name = members.find(({ id }) => id === leader)?.name ?? leader;
-    throw new Error(`${name} leads: there is nothing to recover`);
+    throw new Error(`${name} is the leader: there is nothing to recover`);
   }
   const best = survivors.reduce((a, b) => (isLonger(b.status, a.status) ? b : a));
   const chosen = flags.through === undefined ? best

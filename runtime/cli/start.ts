@@ -222,6 +222,6 @@ function signalled(): Promise<null> {
 function refuseTwice(dir: string): void {
   const pid = runningPeer(dir);
   if (pid !== null && pid !== process.pid) {
-    throw new Error(`the peer in ${dir} is running already, as process ${pid}`);
+    throw new Error(`the peer in ${dir} is already running, as process ${pid}`);
   }
 }

@@ -45,16 +45,16 @@ export async function listTokens(flags: ClientFlags): Promise<void> {
 export async function deleteToken(given: string, flags: ClientFlags): Promise<void> {
   const id = parseToken(given)?.id ?? given;
   if (!/^[a-z0-9]{6}$/.test(id)) {
-    throw new WrongCall('no token and no id of one: `shoal token list` shows the ids, of six characters');
+    throw new WrongCall('expected a token or its six-character ID; `shoal token list` shows the IDs');
   }
   await openClient(flags).json('DELETE', `${path}/bootstrap-token-${id}`);
-  console.log(`token ${id} is void`);
+  console.log(`token ${id} revoked`);
 }
 
 /** `shoal token rotate-keys`: another key signs ServiceAccount tokens from now on. */
 export async function rotateKeys(flags: ClientFlags): Promise<void> {
   const { kid, dropped } = await openClient(flags)
     .json<{ kid: string; dropped: string[] }>('POST', '/shoal/v1/rotate-token-keys');
-  console.log(`key ${kid} signs ServiceAccount tokens from now on; those of the keys before stand`);
-  for (const old of dropped) console.log(`key ${old} is forgotten, and all tokens that it signed are void`);
+  console.log(`key ${kid} signs ServiceAccount tokens from now on; tokens signed by earlier keys remain valid`);
+  for (const old of dropped) console.log(`key ${old} was removed, and all tokens that it signed are revoked`);
 }

@@ -65,6 +65,6 @@ export function createBodies(): Bodies {
 const tooLarge = (): ApiResponse => failure(413, 'RequestEntityTooLarge',
   `Request entity too large: limit is ${limits.requestBodyBytesMax}`);
 const tooMany = (): ApiResponse => failure(429, 'TooManyRequests',
-  'this peer takes in as many request bodies as it can; please try again later');
+  'this peer is receiving too many request bodies; please try again later');
 const tooSlow = (): ApiResponse =>
   failure(408, 'Timeout', `the request body did not end within ${limits.bodyMsMax / 1_000} s`);

@@ -52,7 +52,7 @@ export function openAuditLog(options: AuditLogOptions, log: (line: string) => vo
     try {
       if (!standard && bytes > 0 && bytes + data.length > bytesMax) turnOver();
     } catch (error) {
-      log(`the audit log can't be turned over: ${message(error)}`);
+      log(`the audit log can't be rotated: ${message(error)}`);
     }
     put(data, 0, lines);
   }
@@ -83,7 +83,7 @@ export function openAuditLog(options: AuditLogOptions, log: (line: string) => vo
   return {
     write(line) {
       if (backlog + line.length > limits.auditBacklogBytesMax) {
-        return lose(1, 'the disk does not keep up');
+        return lose(1, 'the disk is too slow');
       }
       pending.push(line);
       backlog += line.length;

@@ -51,7 +51,7 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
   if (engine !== null) {
     log(found !== null ? `containers run in Docker ${engine}`
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
-        + `it does (--runtime process does without): ${problem}`);
+        + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode())), engine });

@@ -136,7 +136,7 @@ function createQueue(
   async function takeJobs(): Promise<void> {
     for (let job = jobs[0]; job !== undefined; job = jobs[0]) {
       if (backlogBytes > limits.diskBacklogBytesMax) {
-        throw new Error(`the disk is too slow: ${backlogBytes} bytes wait to be written`);
+        throw new Error(`the disk is too slow: ${backlogBytes} bytes are waiting to be written`);
       }
       if (job.kind === 'step') {
         jobs.shift();

@@ -49,6 +49,6 @@ function memoryInUse(): number {
   const kilobytes = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(text)?.[1] ?? Number.NaN);
   const used = kilobytes('MemTotal') - kilobytes('MemAvailable');
-  if (!Number.isFinite(used)) throw new Error('the kernel does not tell what memory is available');
+  if (!Number.isFinite(used)) throw new Error('the kernel does not report available memory');
   return used * 1024;
 }

@@ -50,7 +50,7 @@ type Done = Omit<Extract<ContainersEvent, { type: 'runtime-done' }>, 'type' | 'o
 
 /** Throws where this machine can't run it: it needs Linux, and a few programs that every Linux has. */
 export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRuntime {
-  if (process.platform !== 'linux') throw new Error('the embedded runtime needs Linux; start Docker instead');
+  if (process.platform !== 'linux') throw new Error('the process runtime needs Linux; start Docker instead');
   let closed = false;
   const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
   const engine = createEngine(options, deliver);
@@ -118,7 +118,7 @@ function failureOf(error: unknown): RuntimeFailure {
     return { reason: error.reason, message: error.message, retry: error.retry };
   }
   const message = error instanceof Error ? error.message : String(error);
-  return { reason: 'RuntimeUnavailable', message: `the embedded runtime failed: ${message}`, retry: true };
+  return { reason: 'RuntimeUnavailable', message: `the process runtime failed: ${message}`, retry: true };
 }
 
 /** Sandboxes and containers, and what can be done with them. */
@@ -197,7 +197,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
       .find((port) => port.hostPort > 0 && (prefix !== null || port.hostPort !== port.containerPort));
     if (hostPort !== undefined && !spec.hostNetwork) {
       throw new RuntimeError('CreatePodSandboxError', `hostPort ${hostPort.hostPort} needs Docker: the `
-        + 'embedded runtime forwards no ports; use hostNetwork or a Service of type NodePort', false);
+        + 'process runtime forwards no ports; use hostNetwork or a Service of type NodePort', false);
     }
     const record = { id, spec, ip: spec.hostNetwork ? hostIP : address(), createdAtMs: Date.now() };
     records.saveSandbox(record);
@@ -226,11 +226,11 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     if (sandbox === null) throw refused(`no such sandbox: ${spec.sandbox}`);
     if (sandbox.stopped === true) throw refused(`sandbox ${spec.sandbox} is not running`);
     if (spec.security !== undefined) {
-      throw refused('the embedded runtime runs programs as they are: a security context needs Docker '
+      throw refused('the process runtime does not isolate programs: a security context needs Docker '
         + `(${Object.keys(spec.security).join(', ')})`);
     }
     if (commandLine(spec, builtins).length === 0) {
-      throw refused(`image "${spec.image}" has no program of its own: the container needs a command`);
+      throw refused(`image "${spec.image}" has no entrypoint: the container needs a command`);
     }
     const mounts = namespaces.select(spec.mounts ?? []);
     if ('error' in mounts) throw refused(mounts.error);

@@ -320,7 +320,7 @@ async function refusal(harness: DiskHarness): Promise<Error> {
 /** In which file, where, and what to do. */
 const advice = new RegExp('^\\S+ is damaged at byte \\d+: .+\\. Nothing was changed\\. Keep a copy of '
   + '(\\S+)\\. '
-  + "Then restore \\1/log from a backup of this peer's, or remove \\1/log and let the peer come back as a "
+  + "Then restore \\1/log from a backup of this peer, or remove \\1/log and let the peer come back as a "
   + 'learner with `shoal join ADDRESS --token T`\\.$');
 
 function damaged(it: It): void {
@@ -337,7 +337,7 @@ function damaged(it: It): void {
       assert.is(name, 'DiskDamage');
       assert.match(message, advice);
       assert.match(message, /\/\d{12}\.log is damaged at byte 4096: the record there fails its checksum/);
-      assert.match(message, /, and a valid one follows at byte \d+, so this is no write that a crash cut /);
+      assert.match(message, /, and a valid one follows at byte \d+, so this is not a write interrupted by a crash/);
     }
   });
 

@@ -44,7 +44,7 @@ async function shown(dev: Terminal): Promise<string> {
   await until('the page', over, 120_000);
   const url = /^(\S+) answers through its Service: Hello from hello-\S+$/m.exec(dev.text())?.[1] ?? '';
   assert.ok(url !== '', dev.text());
-  const more = /^(\S+) and (\S+) too, whichever peer dies$/m.exec(dev.text())?.slice(1) ?? [];
+  const more = /^(\S+) and (\S+) too, even if a peer fails$/m.exec(dev.text())?.slice(1) ?? [];
   for (const each of [url, ...more]) assert.match(await fetchPage(each), /^Hello from hello-/);
   assert.is(more.length, 2, dev.text());
   return url;
@@ -102,7 +102,7 @@ test('on processes: a page, a killed peer brought back by hand, Ctrl-C, and all 
     assert.is(dev.text().split('bring it back with').length, 2, 'of one peer only');
     const few = terminal(...args, '--peers', '1');
     assert.is(await few.ended, 1);
-    assert.match(few.text(), /holds a cluster of 3 peers, up to peer-3: leave out --peers/);
+    assert.match(few.text(), /holds a cluster of 3 peers, up to peer-3: omit --peers/);
     const next = open(terminal(...args));
     await shown(next);
     assert.is((await api.send('GET', `${paths.configMaps}/kept`)).status, 200, 'the same cluster');
@@ -139,7 +139,7 @@ test('a peer that has left, or whose directory is gone, comes in through the oth
     }
     const none = terminal(...args);
     assert.is(await none.ended, 1);
-    assert.ok(none.text().includes(`remove ${dir} to begin anew`), none.text());
+    assert.ok(none.text().includes(`remove ${dir} to start over`), none.text());
   });
 });
 

@@ -44,10 +44,10 @@ on('tokens are made, listed and made void', async (cluster) => {
   assert.match(token, /^[a-z0-9]{6}\.[a-z0-9]{16}$/);
   const [id = ''] = token.split('.');
   assert.match(await ask(cluster.peer(2), 'token', 'list'), new RegExp(`^${id} +29m`, 'm'));
-  assert.is(await ask(peer, 'token', 'delete', id), `token ${id} is void\n`);
+  assert.is(await ask(peer, 'token', 'delete', id), `token ${id} revoked\n`);
   assert.not((await ask(peer, 'token', 'list')).includes(id));
   const other = (await ask(peer, 'token', 'create')).trim();
-  assert.is(await ask(peer, 'token', 'delete', other), `token ${other.slice(0, 6)} is void\n`, 'all of it');
+  assert.is(await ask(peer, 'token', 'delete', other), `token ${other.slice(0, 6)} revoked\n`, 'all of it');
   const gone = await shoalCommand('token', 'delete', other, '--kubeconfig', peer.kubeconfig);
   assert.is(gone.code, 1);
   assert.not(gone.stderr.includes(other.slice(7)), gone.stderr);
@@ -125,11 +125,11 @@ on('a third peer comes in, and leaves', async (cluster) => {
   const token = `aaaaaa.${'0'.repeat(16)}`;
   const twice = await shoalCommand('join', cluster.peer(1).listen, '--token', token, '--dir', third.dir);
   assert.is(twice.code, 1);
-  assert.match(twice.stderr, /is running already, as process \d+/);
+  assert.match(twice.stderr, /is already running, as process \d+/);
   for (const [peer, ...name] of [[third], [cluster.peer(1), 'peer-3']] as const) {
     const unsure = await shoalCommand('leave', ...name, '--kubeconfig', peer.kubeconfig);
     assert.is(unsure.code, 2, `nobody agreed: ${unsure.stdout}`);
-    assert.match(unsure.stderr, /nothing was changed: say --yes/);
+    assert.match(unsure.stderr, /nothing was changed: pass --yes/);
   }
   assert.match(await ask(third, 'leave', '--yes'), /peer-3 leaves the cluster/);
   await until('its process ends', () => third.pid() === 0, 20_000);
@@ -169,7 +169,7 @@ on('a learner whose only voter is gone reads, and refuses to write', async (clus
   assert.match(refused, /peer-1/);
   const start = performance.now(), read = await api.send('GET', `${paths.configMaps}/after-it-left`);
   assert.is(read.status, 200);
-  assert.match(String(read.headers['warning']), /no quorum \(voters out of reach: peer-1\)/);
+  assert.match(String(read.headers['warning']), /no quorum \(unreachable voters: peer-1\)/);
   figure('join: a read without a quorum', performance.now() - start);
   await voter.start();
   await until('a write', async () =>

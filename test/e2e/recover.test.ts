@@ -13,7 +13,7 @@ let last: TestPeer;
 on('while the cluster has a leader there is nothing to recover', async (cluster) => {
   const { code, stderr } = await shoalCommand('recover', '--yes', '--kubeconfig', cluster.peer(1).kubeconfig);
   assert.is(code, 1);
-  assert.match(stderr, /peer-\d leads: there is nothing to recover/);
+  assert.match(stderr, /peer-\d is the leader: there is nothing to recover/);
 });
 
 on('the last of three shows what is left, asks, and goes on', async (cluster) => {
@@ -28,7 +28,7 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
   const { kubeconfig } = last;
   const unsure = await shoalCommand('recover', '--kubeconfig', kubeconfig);
   assert.is(unsure.code, 2);
-  assert.match(unsure.stderr, /nothing was changed: say --yes/);
+  assert.match(unsure.stderr, /nothing was changed: pass --yes/);
   const lost = cluster.peers.filter((peer) => peer !== last).map(({ name }) => name).sort().join(', ');
   assert.ok(unsure.stdout.includes(`Writes that only ${lost} held will be lost`), unsure.stdout);
   const started = performance.now();

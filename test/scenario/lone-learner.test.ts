@@ -17,7 +17,7 @@ test('a learner whose only voter is dead refuses writes and shows old reads, at 
   assert.match(JSON.stringify(refused?.object), /cannot reach voters peer-1/);
   const read = scene.call(2, 'GET', `${configMapsPath}/before`);
   accepted(read, 200);
-  assert.match(read?.warning ?? '', /no quorum \(voters out of reach: peer-1\); the answer is \d+ s old/);
+  assert.match(read?.warning ?? '', /no quorum \(unreachable voters: peer-1\); the answer is \d+ s old/);
   assert.ok(scene.nowMs() - fromMs < 100, `${scene.nowMs() - fromMs} ms`);
   scene.world.start(1);
   const written = () => scene.call(2, 'POST', configMapsPath, configMap('after'))?.status === 201;

@@ -73,7 +73,7 @@ test('not while there is a leader, nor with strangers', () => {
   scene.form();
   const refused = scene.call(1, 'POST', recoverPath, {});
   accepted(refused, 409);
-  assert.match(JSON.stringify(refused?.object), /leads: there is nothing to recover/);
+  assert.match(JSON.stringify(refused?.object), /is the leader: there is nothing to recover/);
   const { scene: burnt, left: [one] } = burn(4);
   const stranger = burnt.call(one, 'POST', recoverPath, { members: [`peer-${one}`, 'peer-9'] });
   assert.match(JSON.stringify(stranger?.object), /no member is named peer-9/);

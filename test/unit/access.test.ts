@@ -276,7 +276,7 @@ test('a role that multiplies beyond measure is refused, quickly', () => {
   const huge = { metadata: { name: 'huge' }, rules: [{ apiGroups: many, resources: many, verbs: many }] };
   const started = performance.now(), { status, body } = ask('clusterroles', huge, jane);
   assert.is(status, 400);
-  assert.match(body, 'the rules come to more permissions than can be compared');
+  assert.match(body, 'the rules expand to too many permissions to check; split the role');
   assert.ok(performance.now() - started < 5_000);
 });
 

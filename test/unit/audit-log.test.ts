@@ -66,7 +66,7 @@ test('a peer that is to keep a log it can not keep says why', () => {
   assert.is(openAudit(null, quiet), null);
   assert.throws(() => openAudit(settings, quiet), /the audit policy can't be read: ENOENT/);
   writeFileSync(policyFile, 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Some}]\n');
-  assert.throws(() => openAudit(settings, quiet), /policy\.yaml is no audit policy: rules\[0\]\.level/);
+  assert.throws(() => openAudit(settings, quiet), /policy\.yaml is not a valid audit policy: rules\[0\]\.level/);
   writeFileSync(policyFile, 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]\n');
   assert.throws(() => openAudit(settings, quiet), /ENOENT.*audit\.log/);
 });

@@ -15,22 +15,22 @@ test('a wrong call ends with 2, and one line says why', async () => {
   const dir = join(mkdtempSync(join(tmpdir(), 'shoal-words-')), 'peer');
   const calls: readonly (readonly [string, RegExp])[] = [
     ['start --node-ip 999.1.1.1', /999\.1\.1\.1.* Expected an IPv4 address, or "auto"\.$/],
-    ['start --api-host 127.0.0.1 machine-1', /'machine-1' is invalid\. It is an IP address\.$/],
-    ['start --listen foo', /'foo' is invalid\. It reads HOST:PORT/],
+    ['start --api-host 127.0.0.1 machine-1', /'machine-1' is invalid\. Expected an IP address\.$/],
+    ['start --listen foo', /'foo' is invalid\. Expected HOST:PORT/],
     ['start --listen elsewhere:7443', /It reads IP:PORT/],
     ['start --listen 127.0.0.1:99999', /with a port from 1 to 65535/],
-    ['start --api-port 99999', /It is a number from 1 to 65535\.$/],
-    ['start --api-port 1e3', /It is a whole number\.$/],
+    ['start --api-port 99999', /Expected a number from 1 to 65535\.$/],
+    ['start --api-port 1e3', /Expected a whole number\.$/],
     ['start --name Not_A_Name', /can't be a node's name/],
     ['start --audit-log-path -', /needs both/],
-    ['join here --token aaaaaa.0123456789abcdef', /It reads HOST:PORT/],
+    ['join here --token aaaaaa.0123456789abcdef', /Expected HOST:PORT/],
     [`start --name ${'n'.repeat(64)}`, /at most 63 characters/],
     ['start --peer 127.0.0.1:7443', /use `shoal join`/],
     ['start --node-labels zone', /key=value/],
     ['join here:7443 --token let-me-in', /^shoal: not a token/],
-    ['dev --peers 0', /It is a number from 1 to 20\.$/],
+    ['dev --peers 0', /Expected a number from 1 to 20\.$/],
     ['dev --api-port 65534', /leaves no ports for 3 peers$/],
-    ['token create --ttl soon', /It is a duration, as 30m/],
+    ['token create --ttl soon', /Expected a duration, such as 30m/],
     ['strat', /^shoal: unknown command 'strat' \(Did you mean start\?\) \(shoal --help/],
   ];
   const outcomes = await Promise.all(calls.map(([words]) => {
@@ -51,7 +51,7 @@ test('a wrong call ends with 2, and one line says why', async () => {
 test('the secret of a token is not said again', async () => {
   const { code, stderr } = await shoalCommand('token', 'delete', 'abcdef.0123456789abcdefg');
   assert.is(code, 2);
-  assert.match(stderr, /no token and no id of one/);
+  assert.match(stderr, /expected a token or its six-character ID/);
   assert.not.match(stderr, /0123/);
 });
 
@@ -63,7 +63,7 @@ test('what a peer without a quorum says of nodes is no proof that they are ready
   const node = { status: { conditions: [{ type: 'Ready', status: 'True' }] } };
   const answer = { status: 200, body: JSON.stringify({ items: [node, node] }), warning: '' };
   assert.is(readyNodes(answer), 2);
-  const warning = '299 - "this peer has no quorum (voters out of reach: peer-2)"';
+  const warning = '299 - "this peer has no quorum (unreachable voters: peer-2)"';
   assert.is(readyNodes({ ...answer, warning }), 0);
   assert.is(readyNodes({ ...answer, status: 503 }), 0);
 });

@@ -184,14 +184,14 @@ test('a message that is lost on the way ends the flow on both sides', () => {
   pair.wire.length = 0;
   runs.container({ type: 'flow-output', flow: name, channel: 'stdout', data: bytes('next') });
   const said = pair.said();
-  assert.match(said[0] ?? '', /asked end 1\/0 .*a part was lost/);
+  assert.match(said[0] ?? '', /asked end 1\/0 .*data was lost/);
   assert.is(said.at(-1), `runs close ${name}`);
   open(pair, {}, '2');
   const input = { type: 'data', data: bytes('x') } as const;
   asked.client({ type: 'flow-input', id: requestId('2'), flow: 0, input });
   pair.wire.length = 0;
   asked.client({ type: 'flow-input', id: requestId('2'), flow: 0, input });
-  assert.match(pair.said().join('\n'), /runs close peer\/asked\/7\/2\/0\nasked end 2\/0 .*a part was lost/);
+  assert.match(pair.said().join('\n'), /runs close peer\/asked\/7\/2\/0\nasked end 2\/0 .*data was lost/);
   asked.client({ type: 'flow-input', id, flow: 0, input });
   assert.equal(pair.said(), [], 'nothing more comes of it');
 });

@@ -282,7 +282,7 @@ withRuntime('what cannot be started says why', async ({ create, refused, call, r
 withRuntime('what can not be honoured is refused by name', async ({ refused, sandbox, call }) => {
   const image = await refused({ call: 'pull', image: 'nginx:1' });
   assert.is(image.reason, 'ErrImagePull');
-  assert.is(image.message, 'image "nginx:1" needs Docker, which does not run on this machine: the embedded '
+  assert.is(image.message, 'image "nginx:1" needs Docker, which is not running on this machine: the process '
     + 'runtime runs only the machine\'s own programs (image "shoal.dev/host", with a command) '
     + 'and shoal.dev/echo:1');
   const box = await sandbox();

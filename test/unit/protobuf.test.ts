@@ -33,7 +33,7 @@ test('a field that we have no name for is refused where it has a value', () => {
   const full = readProtobuf(body([0xfa, 0x7f, 0x01, 0x61]));
   assert.ok(isProtobufRefusal(full) && full.refused.includes('field 2047 of ConfigMap is not supported'));
   const cut = readProtobuf(body([0xfa, 0x7f, 0x09, 0x61]));
-  assert.ok(isProtobufRefusal(cut) && cut.refused.includes('goes beyond the end'));
+  assert.ok(isProtobufRefusal(cut) && cut.refused.includes('is truncated'));
   const wrongType = readProtobuf(body([0x20, 0x01, 0x22, 0x00]));
   assert.ok(isProtobufRefusal(wrongType) && wrongType.refused.includes('wire type'));
 });

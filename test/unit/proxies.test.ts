@@ -100,7 +100,7 @@ test('what breaks off is broken off, and no server sends a client elsewhere', ()
   const third = createWorld(['a']);
   third.proxies.event(head(999));
   assert.equal(third.told.slice(-2), ['proxy/1-1 is over',
-    'answered 502 the backend answered with 999, which is no status of an answer']);
+    'answered 502 the backend answered with 999, which is not a valid response status']);
 });
 
 test('whoever goes away ends the call, and hears nothing more', () => {

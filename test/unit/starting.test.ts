@@ -16,8 +16,8 @@ test('a port that somebody holds is named, and the flag that chooses another', a
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   const at = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const why = await mustBeFree(at, 'the API', '--api-port').catch((error: Error) => error.message);
-  assert.is(why, `the API can't be served at ${at}: another program listens there; `
-    + 'choose another place with --api-port');
+  assert.is(why, `the API can't be served at ${at}: the port is already in use; `
+    + 'choose another address with --api-port');
   await new Promise((done) => server.close(done));
   await mustBeFree(at, 'the API', '--api-port');
 });

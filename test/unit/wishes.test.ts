@@ -67,7 +67,7 @@ test('the leader has another lead first; the only voter has another vote first',
 
 test('why somebody must stay is told by name', () => {
   const live = new Set([id('a'), id('c')]);
-  assert.match(obstacle(three, id('c'), live) ?? '', /out of reach: b;/);
+  assert.match(obstacle(three, id('c'), live) ?? '', /unreachable: b;/);
   assert.is(obstacle(three, id('b'), live), null);
   assert.is(obstacle([...three, member('d', false)], id('c'), new Set([...live, id('d')])), null);
   assert.match(obstacle([member('a')], id('a'), live) ?? '', /last member/);

@@ -254,7 +254,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     ready() {
       if (!up) return { ready: false, reason: `the container runtime is down: ${health}` };
       if (isStale() || postponed) return { ready: false, reason: 'the peer has not caught up with the cluster yet' };
-      if (!adopted) return { ready: false, reason: 'the container runtime has not told yet what it runs' };
+      if (!adopted) return { ready: false, reason: 'the container runtime has not listed its containers yet' };
       return { ready: true, reason: '' };
     },
     free() {

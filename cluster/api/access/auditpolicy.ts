@@ -86,7 +86,7 @@ function fitsResource({ namespaces, resources }: AuditRule, about: ResourceAttri
 
 /** The policy, or what is wrong with it, each a line for a person. `value`: as a file holds it. */
 export function readAuditPolicy(value: unknown): AuditPolicy | readonly string[] {
-  if (!isRecord(value)) return ['an audit policy is an object'];
+  if (!isRecord(value)) return ['an audit policy must be an object'];
   const { apiVersion, kind } = value;
   if (apiVersion !== 'audit.k8s.io/v1' || kind !== 'Policy') {
     const found = `${show(apiVersion)} and ${show(kind)}`;

@@ -77,7 +77,7 @@ function lackingOf(
   { route: { namespace }, user, state }: Granting, wanted: readonly PolicyRule[],
 ): string | Problem | null {
   const { rules, error } = rulesFor(user, namespace, state), missing = missingRules(rules, wanted);
-  if (missing === null) return badRequest('the rules come to more permissions than can be compared');
+  if (missing === null) return badRequest('the rules expand to too many permissions to check; split the role');
   if (missing.length === 0) return null;
   const lines = [...new Set(missing.map(ruleText))].sort();
   return `user ${JSON.stringify(user.name)} (groups=${listText(user.groups)}) is attempting to grant RBAC `

@@ -40,7 +40,7 @@ export function proxied(request: ApiRequest, query: Query, state: State):
   const path = samePath(request.path);
   if (path === null) return noSuchPath();
   if (request.headers['upgrade'] !== undefined) {
-    return problem(501, 'NotImplemented', 'Shoal does not switch over connections to aggregated APIs');
+    return problem(501, 'NotImplemented', 'Shoal does not support connection upgrades to aggregated APIs');
   }
   const server = serverOf(service, state), { method, body } = request;
   if (!isAvailable(service) || server.unresolved !== '') return unavailable;

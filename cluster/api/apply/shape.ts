@@ -123,7 +123,7 @@ export function itemElement(item: Json, list: ListSchema): string | { readonly w
           + `${JSON.stringify(name)} (and doesn't have default value)`,
       };
     }
-    if (!isScalar(value)) return { wrong: `key field ${JSON.stringify(name)} is no scalar` };
+    if (!isScalar(value)) return { wrong: `key field ${JSON.stringify(name)} is not a scalar` };
     keys.push([name, value]);
   }
   return keyElement(keys);

@@ -56,6 +56,6 @@ export function readAnswer({ status, body }: Extract<OutboundResult, { ok: true 
   if (refused !== null) return { wrong: 'status', why: refused };
   if (isObject(value)) return { value };
   return {
-    wrong: 'text', why: isProblem(parsed) ? parsed.problem.message ?? '' : 'the answer is no object',
+    wrong: 'text', why: isProblem(parsed) ? parsed.problem.message ?? '' : 'the response is not an object',
   };
 }

@@ -175,7 +175,7 @@ export function fromJson(json: unknown): Value {
 export function toJson(value: Value, depth = 100): unknown {
   if (depth === 0) return new Fault('the value is nested too deep');
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
-  if (typeof value === 'number') return Number.isFinite(value) ? value : new Fault('not a number of JSON');
+  if (typeof value === 'number') return Number.isFinite(value) ? value : new Fault('not a valid JSON number');
   const number = numberOf(value);
   if (number !== null) return Number(number);
   if (value instanceof List) return jsonList(value, depth);
@@ -197,7 +197,7 @@ function jsonList(list: List, depth: number): unknown {
 function jsonMap(map: CelMap, depth: number): unknown {
   const out: [string, unknown][] = [];
   for (const key of map.keys()) {
-    if (typeof key !== 'string') return new Fault(`unsupported key of JSON: ${typeName(key)}`);
+    if (typeof key !== 'string') return new Fault(`unsupported JSON key type: ${typeName(key)}`);
     const json = toJson(map.get(key) ?? null, depth - 1);
     if (isFault(json)) return json;
     out.push([key, json]);

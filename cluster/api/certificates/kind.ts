@@ -25,11 +25,11 @@ export const certificateSigningRequest: Resource = served({
   columns: [
     nameColumn, ageColumn, textOf('SignerName', 'spec.signerName', '<none>'),
     textOf('Requestor', 'spec.username'),
-    text('RequestedDuration', 'For how long the certificate is to hold.', (one) => {
+    text('RequestedDuration', 'Requested lifetime of the certificate.', (one) => {
       const seconds = numberAt(one, 'spec.expirationSeconds');
       return seconds === undefined ? '<none>' : humanDuration(seconds * 1000);
     }),
-    text('Condition', 'What became of the request.', condition),
+    text('Condition', 'Status of the request.', condition),
   ],
   fields: { 'spec.signerName': (one) => textAt(one, 'spec.signerName') },
   prepareCreate: (one, by) => withStatus(withRequestor(one, by), {}),

@@ -129,14 +129,14 @@ function decodeCustom(
   { value, duplicates }: ParsedBody, schema: JsonSchema, kind: string, version: string,
 ): Conformed | Problem {
   if (!isObject(value)) {
-    return badRequest("couldn't get version/kind; json parse error: the body is no object");
+    return badRequest("couldn't get version/kind; json parse error: the body is not an object");
   }
   const cannot = (why: string): Problem =>
     badRequest(`${kind} in version "${version}" cannot be handled as a ${kind}: ${why}`);
   const meta = value['metadata'] ?? {};
   const metadata = conform({ value: meta, duplicates: [] }, objectMeta, 'ObjectMeta', 'v1');
   if (isProblem(metadata)) {
-    const [, why = 'metadata is no object'] = /(json: .*)$/.exec(metadata.problem.message ?? '') ?? [];
+    const [, why = 'metadata is not an object'] = /(json: .*)$/.exec(metadata.problem.message ?? '') ?? [];
     return cannot(why);
   }
   const unknown: string[] = [], embedding: Embedding = { unknown: [], error: null };

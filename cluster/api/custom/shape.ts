@@ -143,7 +143,7 @@ export function coerced(value: Json, schema: JsonSchema | null, path: string, fo
 function metadataOf(value: Json, path: string, found: Embedding): Json {
   const read = conform({ value, duplicates: [] }, objectMeta, 'ObjectMeta', 'v1');
   if (isProblem(read)) {
-    const [, detail = 'is no metadata'] = /(json: .*)$/.exec(read.problem.message ?? '') ?? [];
+    const [, detail = 'is not valid metadata'] = /(json: .*)$/.exec(read.problem.message ?? '') ?? [];
     found.error ??= { field: path, value, detail };
     return value;
   }

@@ -32,12 +32,12 @@ export function conform(
   body: ParsedBody, schema: Schema, kind: string, version: string,
 ): Conformed | Problem {
   if (!isObject(body.value)) {
-    return badRequest("couldn't get version/kind; json parse error: the body is no object");
+    return badRequest("couldn't get version/kind; json parse error: the body is not an object");
   }
   const checking: Checking = { path: [], unknown: [], error: null };
   const value = check(body.value, schema, kind, checking);
   if (checking.error !== null || !isObject(value)) {
-    const why = checking.error ?? 'the body is no object';
+    const why = checking.error ?? 'the body is not an object';
     return badRequest(`${kind} in version "${version}" cannot be handled as a ${kind}: json: ${why}`);
   }
   const complaints = [
@@ -165,7 +165,7 @@ function checkTime(value: Json, micro: boolean, owner: string, checking: Checkin
   const time = canonicalTime(value, micro);
   if (time !== null) return time;
   const layout = '"2006-01-02T15:04:05Z07:00"';
-  return fails(`parsing time ${JSON.stringify(value)} as ${layout}: it is no such time`, owner, checking);
+  return fails(`parsing time ${JSON.stringify(value)} as ${layout}: not a valid time`, owner, checking);
 }
 
 function mistyped(

@@ -17,7 +17,7 @@ export function parseQuery(text: string): Query | Problem {
     if (pair === '') continue;
     const cut = pair.indexOf('='), name = decoded(cut < 0 ? pair : pair.slice(0, cut));
     const value = decoded(cut < 0 ? '' : pair.slice(cut + 1));
-    if (name === null || value === null) return badRequest('the query is not percent-encoded as it must be');
+    if (name === null || value === null) return badRequest('the query has invalid percent-encoding');
     if (!found.has(name)) found.set(name, value);
   }
   return found;

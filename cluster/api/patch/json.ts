@@ -33,7 +33,7 @@ export const isPatchRefusal = (value: Json | PatchRefusal): value is PatchRefusa
 export const refuse = (refused: string, code: Code = 422): PatchRefusal => new PatchRefusal(refused, code);
 
 export function jsonPatch(target: Json, patch: Json): Json | PatchRefusal {
-  if (!Array.isArray(patch)) return refuse('a JSON patch is an array of operations', 400);
+  if (!Array.isArray(patch)) return refuse('a JSON patch must be an array of operations', 400);
   const operations = patch as readonly Json[], { patchOperationsMax, patchCopyBytesMax } = limits;
   if (operations.length > patchOperationsMax) {
     const why = `The allowed maximum operations in a JSON patch is ${patchOperationsMax}`;
@@ -42,10 +42,10 @@ export function jsonPatch(target: Json, patch: Json): Json | PatchRefusal {
   const own: Own = new WeakSet();
   let value = target, copied = 0;
   for (const operation of operations) {
-    if (!isObject(operation)) return refuse('an operation of a JSON patch is an object', 400);
+    if (!isObject(operation)) return refuse('a JSON patch operation must be an object', 400);
     copied += copiedBytes(value, operation);
     if (copied > patchCopyBytesMax) {
-      return refuse(`the copies of a JSON patch may add ${patchCopyBytesMax} bytes at most`, 413);
+      return refuse(`the copy operations of a JSON patch may add ${patchCopyBytesMax} bytes at most`, 413);
     }
     const next = carryOut(value, operation, own);
     if (isPatchRefusal(next)) return next;

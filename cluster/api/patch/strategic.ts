@@ -16,7 +16,7 @@ import type { Json, JsonObject } from '../../objects/json.ts';
 const orderPrefix = '$setElementOrder/', deletePrefix = '$deleteFromPrimitiveList/';
 
 export function strategicPatch(target: Json, patch: Json, schema: Schema): Json | PatchRefusal {
-  if (!isObject(patch)) return refuse('a strategic merge patch is an object', 400);
+  if (!isObject(patch)) return refuse('a strategic merge patch must be an object', 400);
   try {
     return mergeObject(isObject(target) ? target : {}, patch, schema);
   } catch (error) {
@@ -46,7 +46,7 @@ const unknownDirective = (directive: Json): Malformed =>
 function retain(result: Map<string, Json>, patch: JsonObject): void {
   const kept = patch['$retainKeys'];
   if (kept === undefined) return;
-  if (!Array.isArray(kept)) throw new Malformed('$retainKeys is a list of field names');
+  if (!Array.isArray(kept)) throw new Malformed('$retainKeys must be a list of field names');
   const names = new Set<Json>(kept as readonly Json[]);
   const stray = Object.keys(patch).find((name) => !isDirective(name) && !names.has(name));
   if (stray !== undefined) throw new Malformed(`$retainKeys does not list "${stray}", which the patch sets`);
@@ -120,7 +120,7 @@ function mergeMaps(
   const given: JsonObject[] = [], gone = new Set<string>();
   let replaces = false;
   for (const item of patch) {
-    if (!isObject(item)) throw new Malformed(`an item of a list merged by "${mergeKey}" is an object`);
+    if (!isObject(item)) throw new Malformed(`an item of a list merged by "${mergeKey}" must be an object`);
     const { $patch: directive } = item;
     if (directive === 'replace') replaces = true;
     else if (directive !== undefined && directive !== 'delete') throw unknownDirective(directive);
@@ -157,7 +157,7 @@ function mergeSet(
 /** The order that the patch asks for: that of `$setElementOrder`, or else that of its own items. */
 function orderOf(wanted: Json | undefined, patch: readonly Json[], schema: ListSchema): readonly Json[] {
   if (wanted === undefined) return patch;
-  if (!Array.isArray(wanted)) throw new Malformed('$setElementOrder is a list');
+  if (!Array.isArray(wanted)) throw new Malformed('$setElementOrder must be a list');
   const order = wanted as readonly Json[];
   let at = 0;
   for (const item of patch) {

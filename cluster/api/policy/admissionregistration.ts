@@ -183,7 +183,7 @@ export const mutatingAdmissionPolicy: Resource = served({
 
 const bindingColumns: readonly Column[] = [
   nameColumn, textOf('PolicyName', 'spec.policyName'),
-  text('ParamRef', 'Where the parameters are.', (one) => {
+  text('ParamRef', 'Reference to the parameters.', (one) => {
     const ref = at(one, 'spec.paramRef');
     if (ref === undefined) return '<unset>';
     const name = textAt(ref, 'name'), selector = at(ref, 'selector') as LabelSelector | undefined;

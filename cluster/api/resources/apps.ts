@@ -63,7 +63,7 @@ export const statefulSet: Resource = served({
   hasGeneration: true, ...statusful({ replicas: 0, availableReplicas: 0 }), subresources: ['status', 'scale'],
   columns: [
     nameColumn,
-    text('Ready', 'Ready pods of the pods that are wanted.', (one) =>
+    text('Ready', 'Ready pods out of desired pods.', (one) =>
       `${numberAt(one, 'status.readyReplicas') ?? 0}/${numberAt(one, 'spec.replicas') ?? 0}`),
     ageColumn, ...workloadColumns.slice(0, 2),
   ],
@@ -166,7 +166,7 @@ export const daemonSet: Resource = served({
     nameColumn, countOf('Desired', 'status.desiredNumberScheduled'),
     countOf('Current', 'status.currentNumberScheduled'), countOf('Ready', 'status.numberReady'),
     countOf('Up-to-date', 'status.updatedNumberScheduled'), countOf('Available', 'status.numberAvailable'),
-    text('Node Selector', 'Labels of the nodes that are meant.',
+    text('Node Selector', 'Label selector for nodes.',
       (one) => formatLabels(templateAt(one, 'spec.template').spec?.nodeSelector)),
     ageColumn, ...workloadColumns,
   ],
@@ -203,7 +203,7 @@ export const controllerRevision: Resource = served({
   group: 'apps', kind: 'ControllerRevision',
   columns: [
     nameColumn,
-    text('Controller', 'Which object it is a revision of.', ({ metadata }) => {
+    text('Controller', 'The owner of this revision.', ({ metadata }) => {
       const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
       if (owner === undefined) return '<none>';
       const group = owner.apiVersion.includes('/') ? `.${owner.apiVersion.split('/')[0]}` : '';

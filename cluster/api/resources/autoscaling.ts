@@ -52,9 +52,9 @@ function target(metric: unknown, status: unknown): string {
 
 const columns: readonly Column[] = [
   nameColumn,
-  text('Reference', 'What is scaled.', (one) =>
+  text('Reference', 'The scale target.', (one) =>
     `${textAt(one, 'spec.scaleTargetRef.kind')}/${textAt(one, 'spec.scaleTargetRef.name')}`),
-  text('Targets', 'Metrics, as they are and as they should be.', targets),
+  text('Targets', 'Current and target metric values.', targets),
   textOf('MinPods', 'spec.minReplicas', '<unset>'), countOf('MaxPods', 'spec.maxReplicas'),
   countOf('Replicas', 'status.currentReplicas'), ageColumn,
 ];

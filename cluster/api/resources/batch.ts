@@ -27,9 +27,9 @@ const statusFresh = statusful();
 export const job: Resource = served({
   group: 'batch', kind: 'Job', categories: ['all'], hasGeneration: true, ...statusFresh,
   columns: [
-    nameColumn, text('Status', 'How far the job is, in a word.', jobState),
-    text('Completions', 'Pods that succeeded, of those that must.', completions),
-    text('Duration', 'Time from its start to its end, or to now.', duration), ageColumn, ...workloadColumns,
+    nameColumn, text('Status', 'Status of the job.', jobState),
+    text('Completions', 'Succeeded pods out of required completions.', completions),
+    text('Duration', 'How long the job has run.', duration), ageColumn, ...workloadColumns,
   ],
   fields: {
     'status.successful': (one) => String(numberAt(one, 'status.succeeded') ?? 0),
@@ -230,19 +230,19 @@ export const cronJob: Resource = served({
   columns: [
     nameColumn, textOf('Schedule', 'spec.schedule'), textOf('Timezone', 'spec.timeZone', '<none>'),
     {
-      ...text('Suspend', 'Whether no more jobs are started.', (one) => {
+      ...text('Suspend', 'Whether new jobs are suspended.', (one) => {
         const suspend = at(one, 'spec.suspend');
         return suspend === undefined ? '<unset>' : suspend === true ? 'True' : 'False';
       }),
       type: 'boolean',
     },
     sizeOf('Active', 'status.active'),
-    text('Last Schedule', 'Time since a job was started last.', (one, now) => {
+    text('Last Schedule', 'Time since a job was last scheduled.', (one, now) => {
       const last = textAt(one, 'status.lastScheduleTime');
       return last === '' ? '<none>' : since(last, now);
     }),
     ageColumn, ...containerColumns('spec.jobTemplate.spec.template').map(wide),
-    wide(text('Selector', 'Which pods are meant, by their labels.', (one) =>
+    wide(text('Selector', 'Label selector for pods.', (one) =>
       selectorText(at(one, 'spec.jobTemplate.spec.selector') as LabelSelector | undefined))),
   ],
   defaults: (one) => withTemplate(filled(one, {

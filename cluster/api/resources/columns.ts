@@ -87,7 +87,7 @@ export const workloadColumns: readonly Column[] = [
     (object) => containersOf(object).map((container) => container.name).join(','))),
   wide(text('Images', 'Images of the containers of the template.',
     (object) => containersOf(object).map((container) => container.image).join(','))),
-  wide(text('Selector', 'Which pods are meant, by their labels.',
+  wide(text('Selector', 'Label selector for pods.',
     (object) => selectorText((object as Workload).spec?.selector))),
 ];
 

@@ -19,9 +19,9 @@ export const deployment: Resource = kind({
   shortNames: ['deploy'], categories: ['all'], subresources: ['status', 'scale'], hasGeneration: true,
   columns: [
     nameColumn,
-    text('Ready', 'Ready pods of the pods that are wanted.', (one) =>
+    text('Ready', 'Ready pods out of desired pods.', (one) =>
       `${loose(one).status?.readyReplicas ?? 0}/${loose(one).spec?.replicas ?? 0}`),
-    count('Up-to-date', 'Pods of the newest template.', (one) => loose(one).status?.updatedReplicas ?? 0),
+    count('Up-to-date', 'Pods that use the latest template.', (one) => loose(one).status?.updatedReplicas ?? 0),
     count('Available', 'Pods that have been ready for long enough.',
       (one) => loose(one).status?.availableReplicas ?? 0),
     ageColumn,

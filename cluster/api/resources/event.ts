@@ -20,18 +20,18 @@ const loose = (one: KubeObject): Loose<KubeEvent> & Series => one as Loose<KubeE
 export const event: Resource = kind({
   group: '', version: 'v1', resource: 'events', singular: 'event', kind: 'Event', shortNames: ['ev'],
   columns: [
-    text('Last Seen', 'Time since it happened last.', lastSeen),
+    text('Last Seen', 'Time since the event last occurred.', lastSeen),
     text('Type', 'Normal or Warning.', (one) => loose(one).type ?? ''),
-    text('Reason', 'What happened, in a word.', (one) => loose(one).reason ?? ''),
-    text('Object', 'The object that it happened to.', (one) => {
+    text('Reason', 'Short reason for the event.', (one) => loose(one).reason ?? ''),
+    text('Object', 'The object involved in the event.', (one) => {
       const { kind: what = '', name } = loose(one).involvedObject ?? {};
       return name ? `${what.toLowerCase()}/${name}` : what.toLowerCase();
     }),
-    wide(text('Subobject', 'The part of the object.', (one) => loose(one).involvedObject?.fieldPath ?? '')),
-    wide(text('Source', 'Who tells of it.', sourceText)),
+    wide(text('Subobject', 'The part of the object involved.', (one) => loose(one).involvedObject?.fieldPath ?? '')),
+    wide(text('Source', 'The reporting component.', sourceText)),
     text('Message', 'What happened.', (one) => (loose(one).message ?? '').trim()),
-    wide(text('First Seen', 'Time since it happened first.', firstSeen)),
-    wide(count('Count', 'How often it happened.', (one) => {
+    wide(text('First Seen', 'Time since the event first occurred.', firstSeen)),
+    wide(count('Count', 'Number of occurrences.', (one) => {
       const { series } = loose(one);
       return series !== undefined ? series.count ?? 0 : loose(one).count || 1;
     })),

@@ -24,8 +24,8 @@ export const ingress: Resource = served({
   group, kind: 'Ingress', shortNames: ['ing'], hasGeneration: true, ...statusful({ loadBalancer: {} }),
   columns: [
     nameColumn, textOf('Class', 'spec.ingressClassName', '<none>'),
-    text('Hosts', 'Hosts of the rules.', hosts), text('Address', 'Where it is served.', addresses),
-    text('Ports', 'Ports on which it is served.',
+    text('Hosts', 'Hosts of the rules.', hosts), text('Address', 'Addresses of the ingress.', addresses),
+    text('Ports', 'Ports of the ingress.',
       (one) => (isMissing(at(one, 'spec.tls')) ? '80' : '80, 443')),
     ageColumn,
   ],
@@ -56,7 +56,7 @@ export const ingressClass: Resource = served({
   group, kind: 'IngressClass', hasGeneration: true,
   columns: [
     nameColumn, textOf('Controller', 'spec.controller'),
-    text('Parameters', 'Where the controller finds more.', (one) => {
+    text('Parameters', 'Parameters for the controller.', (one) => {
       const given = at(one, 'spec.parameters');
       if (given === undefined) return '<none>';
       const { kind = '', apiGroup, name = '' } = fieldsOf(given);
@@ -113,7 +113,7 @@ export const networkPolicy: Resource = served({
   group, kind: 'NetworkPolicy', shortNames: ['netpol'], hasGeneration: true,
   columns: [
     nameColumn,
-    text('Pod-Selector', 'Pods that it is about, by their labels.',
+    text('Pod-Selector', 'Label selector for the affected pods.',
       (one) => selectorText(fieldsOf(at(one, 'spec.podSelector')))),
     ageColumn,
   ],
@@ -196,7 +196,7 @@ export const ipAddress: Resource = served({
   group, kind: 'IPAddress', shortNames: ['ip'], nameRule: 'path-segment',
   columns: [
     nameColumn,
-    text('ParentRef', 'What the address was given to.', (one) => {
+    text('ParentRef', 'The object that owns the address.', (one) => {
       const ref = at(one, 'spec.parentRef');
       if (ref === undefined) return '<none>';
       const parent = ['group', 'namespace', 'name', 'resource'].map((name) => textAt(ref, name));
@@ -232,7 +232,7 @@ function validateParent(errors: Errors, value: unknown, path: string): void {
 export const serviceCidr: Resource = served({
   group, kind: 'ServiceCIDR', ...statusful(),
   columns: [
-    nameColumn, text('CIDRs', 'Ranges of the addresses of services.',
+    nameColumn, text('CIDRs', 'Service IP ranges.',
       (one) => textsAt(one, 'spec.cidrs').join(',')), ageColumn,
   ],
   validate: judge(validateCidrs, onUpdate(validateKept)),

@@ -55,7 +55,7 @@ export const replicationController: Resource = served({
   columns: [
     nameColumn, countOf('Desired', 'spec.replicas'), countOf('Current', 'status.replicas'),
     countOf('Ready', 'status.readyReplicas'), ageColumn, ...workloadColumns.slice(0, 2),
-    wide(text('Selector', 'Which pods are meant, by their labels.',
+    wide(text('Selector', 'Label selector for pods.',
       (one) => formatLabels(at(one, 'spec.selector') as StringMap | undefined))),
   ],
   fields: { 'status.replicas': (one) => String(numberAt(one, 'status.replicas') ?? 0) },

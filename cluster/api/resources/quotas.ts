@@ -140,8 +140,8 @@ const scopes = [
 export const resourceQuota: Resource = served({
   group: '', kind: 'ResourceQuota', shortNames: ['quota'], ...statusful(),
   columns: [
-    nameColumn, text('Request', 'What is used of what may be requested.', (one) => usage(one, false)),
-    text('Limit', 'What is used of what may be the limit.', (one) => usage(one, true)), ageColumn,
+    nameColumn, text('Request', 'Usage and quota for requests.', (one) => usage(one, false)),
+    text('Limit', 'Usage and quota for limits.', (one) => usage(one, true)), ageColumn,
   ],
   defaults: (one) => ['spec.hard', 'status.hard', 'status.used'].reduce((out, path) => {
     const given = at(out, path);

@@ -29,14 +29,14 @@ const of = (object: KubeObject, kinds: string): string =>
 
 const bindingColumns: readonly Column[] = [
   nameColumn,
-  text('Role', 'The role that is given.', (object) => {
+  text('Role', 'The role that is granted.', (object) => {
     const { kind: of, name } = (object as RoleBinding).roleRef;
     return `${of}/${name}`;
   }),
   ageColumn,
-  wide(text('Users', 'Users that the role is given to.', (object) => of(object, 'User'))),
-  wide(text('Groups', 'Groups that the role is given to.', (object) => of(object, 'Group'))),
-  wide(text('ServiceAccounts', 'ServiceAccounts that the role is given to.',
+  wide(text('Users', 'Users bound to the role.', (object) => of(object, 'User'))),
+  wide(text('Groups', 'Groups bound to the role.', (object) => of(object, 'Group'))),
+  wide(text('ServiceAccounts', 'ServiceAccounts bound to the role.',
     (object) => of(object, 'ServiceAccount'))),
 ];
 

@@ -15,8 +15,8 @@ export const replicaSet: Resource = kind({
   shortNames: ['rs'], categories: ['all'], subresources: ['status', 'scale'], hasGeneration: true,
   columns: [
     nameColumn,
-    count('Desired', 'Pods that are wanted.', (one) => loose(one).spec?.replicas ?? 0),
-    count('Current', 'Pods that there are.', (one) => loose(one).status?.replicas ?? 0),
+    count('Desired', 'Desired number of pods.', (one) => loose(one).spec?.replicas ?? 0),
+    count('Current', 'Current number of pods.', (one) => loose(one).status?.replicas ?? 0),
     count('Ready', 'Pods that are ready.', (one) => loose(one).status?.readyReplicas ?? 0),
     ageColumn,
     ...workloadColumns,

@@ -17,7 +17,7 @@ export const secret: Resource = kind({
   group: '', version: 'v1', resource: 'secrets', singular: 'secret', kind: 'Secret',
   columns: [
     nameColumn,
-    text('Type', 'What the secret is for.', (object) => (object as Secret).type ?? ''),
+    text('Type', 'Type of the secret.', (object) => (object as Secret).type ?? ''),
     count('Data', 'Number of keys.', (object) => Object.keys((object as Secret).data ?? {}).length),
     ageColumn,
   ],

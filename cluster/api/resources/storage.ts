@@ -50,7 +50,7 @@ export const storageClass: Resource = served({
     classNameColumn('storageclass.kubernetes.io/is-default-class'), textOf('Provisioner', 'provisioner'),
     textOf('ReclaimPolicy', 'reclaimPolicy', 'Delete'),
     textOf('VolumeBindingMode', 'volumeBindingMode', 'Immediate'),
-    text('AllowVolumeExpansion', 'Whether claims may grow.',
+    text('AllowVolumeExpansion', 'Whether claims can be expanded.',
       (one) => String(at(one, 'allowVolumeExpansion') === true)),
     ageColumn,
   ],
@@ -105,7 +105,7 @@ export const csiDriver: Resource = served({
       return listAt(one, 'spec.tokenRequests').map((each) => textAt(each, 'audience')).join(',');
     }),
     flagOf('RequiresRepublish', 'spec.requiresRepublish'),
-    text('Modes', 'Lives of the volumes that it knows.',
+    text('Modes', 'Supported volume lifecycle modes.',
       (one) => textsAt(one, 'spec.volumeLifecycleModes').join(',') || '<none>'),
     ageColumn,
   ],

@@ -75,11 +75,11 @@ export const persistentVolume: Resource = served({
   },
   columns: [
     nameColumn, textOf('Capacity', 'spec.capacity.storage', '0'),
-    text('Access Modes', 'How it may be mounted.', (one) => modesText(one, 'spec.accessModes')),
-    textOf('Reclaim Policy', 'spec.persistentVolumeReclaimPolicy'), text('Status', 'Its phase.', phase),
-    text('Claim', 'Who has it.', (one) => (at(one, 'spec.claimRef') === undefined ? ''
+    text('Access Modes', 'Access modes of the volume.', (one) => modesText(one, 'spec.accessModes')),
+    textOf('Reclaim Policy', 'spec.persistentVolumeReclaimPolicy'), text('Status', 'Current phase.', phase),
+    text('Claim', 'The bound claim.', (one) => (at(one, 'spec.claimRef') === undefined ? ''
       : `${textAt(one, 'spec.claimRef.namespace')}/${textAt(one, 'spec.claimRef.name')}`)),
-    text('StorageClass', 'Its class.', className),
+    text('StorageClass', 'The storage class.', className),
     textOf('VolumeAttributesClass', 'spec.volumeAttributesClassName', '<unset>'),
     textOf('Reason', 'status.reason'), ageColumn, wide(textOf('VolumeMode', 'spec.volumeMode', '<unset>')),
   ],
@@ -183,12 +183,12 @@ export const persistentVolumeClaim: Resource = served({
   group: '', kind: 'PersistentVolumeClaim', shortNames: ['pvc'], ...statusful(),
   prepareCreate: (one) => withStatus(withFinalizer(one, claimProtection), { phase: 'Pending' }),
   columns: [
-    nameColumn, text('Status', 'Its phase.', phase), textOf('Volume', 'spec.volumeName'),
+    nameColumn, text('Status', 'Current phase.', phase), textOf('Volume', 'spec.volumeName'),
     text('Capacity', 'Size of its volume.',
       (one) => (bound(one) ? textAt(one, 'status.capacity.storage') || '0' : '')),
-    text('Access Modes', 'How its volume may be mounted.',
+    text('Access Modes', 'Access modes of the bound volume.',
       (one) => (bound(one) ? modesText(one, 'status.accessModes') : '')),
-    text('StorageClass', 'Its class.', className),
+    text('StorageClass', 'The storage class.', className),
     textOf('VolumeAttributesClass', 'spec.volumeAttributesClassName', '<unset>'), ageColumn,
     wide(textOf('VolumeMode', 'spec.volumeMode', '<unset>')),
   ],

@@ -40,7 +40,7 @@ export function route(path: string, registry: Registry): Route | Problem {
   try {
     parts = path.split('/').filter((part) => part !== '').map(decodeURIComponent);
   } catch {
-    return badRequest('the path is not percent-encoded as it should be');
+    return badRequest('the path has invalid percent-encoding');
   }
   if (parts.some((part) => part.includes('/') || part.includes('\0'))) return noSuchPath();
   const [root, ...rest] = parts;

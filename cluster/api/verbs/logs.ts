@@ -62,7 +62,7 @@ function amountOf(query: Query, name: string, nowWallMs: number): Amount | Probl
   if (sinceTime === '') return { tailLines, sinceSeconds, limitBytes };
   const since = parseTime(sinceTime);
   if (since === null) {
-    return badRequest(`sinceTime: Invalid value: ${JSON.stringify(sinceTime)}: it is no time`);
+    return badRequest(`sinceTime: Invalid value: ${JSON.stringify(sinceTime)}: must be an RFC 3339 time`);
   }
   return { tailLines, limitBytes, sinceSeconds: Math.max(1, Math.ceil((nowWallMs - since) / 1000)) };
 }

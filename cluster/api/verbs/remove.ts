@@ -188,7 +188,7 @@ export function deleteOptions(given: JsonObject, isDryRun: boolean): DeleteOptio
   const { gracePeriodSeconds: grace = null, preconditions = {}, dryRun = [] } = given;
   if (grace !== null && !Number.isSafeInteger(grace)) {
     return badRequest('DeleteOptions in version "v1" cannot be handled as a DeleteOptions: '
-      + 'gracePeriodSeconds is no whole number');
+      + 'gracePeriodSeconds must be an integer');
   }
   const text = (name: string): string => {
     const value = isObject(preconditions) ? preconditions[name] : undefined;
@@ -216,7 +216,7 @@ function optionsOfQuery(query: Query): JsonObject | Problem {
 function optionsOfBody(body: Uint8Array, contentType: string | undefined): JsonObject | Problem {
   const parsed = parseBody(body, contentType);
   if (isProblem(parsed)) return parsed;
-  if (!isObject(parsed.value)) return badRequest('the body of a delete is a DeleteOptions object');
+  if (!isObject(parsed.value)) return badRequest('the body of a delete must be a DeleteOptions object');
   const kind: Json = parsed.value['kind'] ?? 'DeleteOptions';
   return kind === 'DeleteOptions' || kind === '' ? parsed.value
     : badRequest(`${JSON.stringify(kind)} cannot be handled as a DeleteOptions`);

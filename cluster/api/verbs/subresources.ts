@@ -40,8 +40,8 @@ type Scale = KubeObject & { readonly spec: { replicas: number }; readonly status
 const scaleColumns: Pick<Resource, 'columns'> = {
   columns: [
     nameColumn,
-    count('Desired', 'Replicas that are wanted.', (one) => (one as Scale).spec.replicas),
-    count('Available', 'Replicas that there are.', (one) => (one as Scale).status.replicas),
+    count('Desired', 'Desired number of replicas.', (one) => (one as Scale).spec.replicas),
+    count('Available', 'Current number of replicas.', (one) => (one as Scale).status.replicas),
     ageColumn,
   ],
 };
@@ -197,7 +197,7 @@ function bindingOf({ request, route }: Writing): BindingRequest | Problem {
   if (isProblem(decoded)) return decoded;
   const metadata = metadataOf(decoded.value), given = metadata.name ?? '';
   const name = route.name === '' ? given : route.name;
-  if (name === '') return badRequest('metadata.name of the binding names the pod, and is missing');
+  if (name === '') return badRequest('metadata.name of the binding is required and must name the pod');
   if (given !== '' && given !== name) {
     return badRequest(`the name of the object (${given}) does not match the name on the URL (${name})`);
   }

@@ -131,7 +131,7 @@ interface Patched { readonly value: Json; readonly patch: Json; readonly duplica
 function applyPatch(type: string, target: Json, patch: Json, schema: Schema): Json | PatchRefusal {
   if (type === 'application/json-patch+json') return jsonPatch(target, patch);
   if (type === 'application/strategic-merge-patch+json') return strategicPatch(target, patch, schema);
-  return isObject(patch) ? mergePatch(target, patch) : refuse('a merge patch is an object', 400);
+  return isObject(patch) ? mergePatch(target, patch) : refuse('a merge patch must be an object', 400);
 }
 
 function patchProblem({ refused, code }: PatchRefusal): Problem {

@@ -38,7 +38,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 }
 
 const inUse = (directory: string, pid: number): Error => new Error(
-  `${directory} is in use by process ${pid}. One process owns a peer's directory: stop that one first `
+  `${directory} is in use by process ${pid}. Peers cannot share a directory: stop that process first `
   + `(kill ${pid}), or give this peer a directory of its own.`);
 
 /** Creates the lock with its content in one step: nobody ever reads half an owner. */

@@ -169,7 +169,7 @@ export function openFrame({ mark, number, form, body }: Frame, seal: Seal): Open
   switch (form) {
     case plainForm: return { plain: body, current: false };
     case sealedForm: return seal.open(body, framePlace(mark, number));
-    default: return { refused: 'it is in a form of a newer version' };
+    default: return { refused: 'it was written by a newer version of Shoal' };
   }
 }
 

@@ -106,7 +106,7 @@ function replayFrame(replay: Replay, segment: Segment, frame: Frame): void {
   const records = readRecords(opened.plain);
   if (records === null) {
     throw new DiskDamage(replay.directory, segment.path, frame.offset,
-      'the record has a valid checksum but an unknown content; it was perhaps written by a newer version');
+      'the record has a valid checksum but unknown content; it may have been written by a newer version');
   }
   for (const record of records) {
     if (replayRecord(replay, record)) continue;

@@ -45,8 +45,8 @@ export async function openSeal(path: string, found: () => Promise<boolean>): Pro
   });
   if (text !== null) return createSeal(keysIn(text, path));
   if (!await found()) {
-    throw new Error(`${path} is missing: it holds the key that this peer's data was encrypted with. Bring it `
-      + 'back from where you keep it; without it, nobody can read the data any more, and the peer must come '
+    throw new Error(`${path} is missing: it holds the key that this peer's data was encrypted with. Restore it `
+      + 'from a backup; without it, the data cannot be read, and the peer must come '
       + 'back as a new member (remove the folder `log` beside it, then `shoal join`)');
   }
   const key = randomBytes(keyBytes);
@@ -69,7 +69,7 @@ function keysIn(text: string, path: string): readonly Buffer[] {
     key.length !== keyBytes || key.toString('base64') !== lines[at]);
   if (wrong >= 0 || keys.length === 0) {
     throw new Error(`${path} must hold a key of ${keyBytes} bytes in base64 on each line`
-      + (wrong < 0 ? ', and holds none' : `; key ${wrong + 1} is none`));
+      + (wrong < 0 ? ', but is empty' : `; key ${wrong + 1} is invalid`));
   }
   return keys;
 }
@@ -79,7 +79,7 @@ const idOf = (key: Buffer): number =>
 
 function createSeal(keys: readonly Buffer[]): Seal {
   const [first] = keys;
-  if (first === undefined) throw new Error('no key to seal with');
+  if (first === undefined) throw new Error('no encryption key');
   const current = idOf(first), salt = randomBytes(saltBytes), own = derived(first, salt);
   /** Keys of former runs, by key id and salt. */
   const former = new Map<string, KeyObject>();
@@ -109,7 +109,7 @@ function createSeal(keys: readonly Buffer[]): Seal {
     },
     open(sealed, place) {
       const bytes = Buffer.from(sealed.buffer, sealed.byteOffset, sealed.byteLength);
-      if (bytes.length < sealBytes) return { refused: 'what is encrypted there is cut short' };
+      if (bytes.length < sealBytes) return { refused: 'the encrypted data is truncated' };
       const id = bytes.readUInt32LE(0), key = keyFor(id, bytes.subarray(idBytes, idBytes + saltBytes));
       if (key === null) return { refused: 'the key file does not hold the key that it was encrypted with' };
       const end = bytes.length - endBytes - tagBytes;

@@ -37,7 +37,7 @@ export class DiskDamage extends Error {
   constructor(directory: string, path: string, offset: number, what: string) {
     const log = join(directory, 'log');
     super(`${path} is damaged at byte ${offset}: ${what}. Nothing was changed. Keep a copy of ${directory}. `
-      + `Then restore ${log} from a backup of this peer's, or remove ${log} and let the peer come back as a `
+      + `Then restore ${log} from a backup of this peer, or remove ${log} and let the peer come back as a `
       + 'learner with `shoal join ADDRESS --token T`.');
   }
 }
@@ -151,7 +151,7 @@ export async function scanSegment(
   const path = segmentPath(folder, sequence);
   const content = await readWhole(path);
   const mark = decodeHeader(content, sequence);
-  if (mark === null) throw new DiskDamage(directory, path, 0, 'its header is not that of a log segment');
+  if (mark === null) throw new DiskDamage(directory, path, 0, 'it has no valid log segment header');
   const segment = { sequence, path, mark, bytes: content.length, lastIndex: 0 };
   const frames: Frame[] = [];
   let end = segmentHeaderBytes, expected = number;
@@ -167,7 +167,7 @@ export async function scanSegment(
   const after = frameAfter(content, end, mark);
   if (after !== null) {
     throw new DiskDamage(directory, path, end, 'the record there fails its checksum, and a valid one follows '
-      + `at byte ${after.offset}, so this is no write that a crash cut short`);
+      + `at byte ${after.offset}, so this is not a write interrupted by a crash`);
   }
   return { segment, frames, end, dirty: !isZero(content, end) };
 }

@@ -114,10 +114,10 @@ export async function readSnapshot(
   try {
     const header = await readAll(fd, headerBytes, 0);
     const lengths = decodeHeader(header);
-    if (lengths === null) throw damaged(0, 'its header is not that of a snapshot');
+    if (lengths === null) throw damaged(0, 'it has no valid snapshot header');
     const metaBytes = await readAll(fd, lengths.meta, headerBytes), from = headerBytes + lengths.meta;
     if (crc32(metaBytes) !== header.readUInt32LE(24)) {
-      throw damaged(headerBytes, 'the description fails its checksum');
+      throw damaged(headerBytes, 'the metadata fails its checksum');
     }
     const data = await readAll(fd, lengths.data, from);
     if (data.length !== lengths.data || crc32(data) !== header.readUInt32LE(28)) {
@@ -128,7 +128,7 @@ export async function readSnapshot(
     if ('refused' in opened) throw damaged(headerBytes, opened.refused);
     const meta = decodeMeta(opened.meta.toString('utf8'));
     if (meta === null || meta.index !== newest) {
-      throw damaged(headerBytes, 'the description is of another one');
+      throw damaged(headerBytes, 'the metadata belongs to another snapshot');
     }
     const { buffer, byteOffset, length } = opened.data;
     return { meta, data: new Uint8Array(buffer, byteOffset, length), current: opened.current };
@@ -147,16 +147,16 @@ function openPieces(
   let { current } = meta, number = 1;
   const parts: Buffer[] = [];
   for (let from = 0; from < data.length; number += 1) {
-    if (from + lengthBytes > data.length) return { refused: 'what is encrypted there is cut short' };
+    if (from + lengthBytes > data.length) return { refused: 'the encrypted data is truncated' };
     const start = from + lengthBytes, end = start + data.readUInt32LE(from);
-    if (end > data.length) return { refused: 'what is encrypted there is cut short' };
+    if (end > data.length) return { refused: 'the encrypted data is truncated' };
     const piece = seal.open(data.subarray(start, end), piecePlace(at, number, end === data.length));
     if ('refused' in piece) return piece;
     parts.push(piece.plain);
     current &&= piece.current;
     from = end;
   }
-  if (parts.length === 0) return { refused: 'what is encrypted there is cut short' };
+  if (parts.length === 0) return { refused: 'the encrypted data is truncated' };
   return { meta: meta.plain, data: Buffer.concat(parts), current };
 }
 

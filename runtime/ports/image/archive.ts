@@ -29,7 +29,7 @@ export function architecture(): string | null {
 /** The program's bytes for an architecture named as Docker names it. */
 export function tinyBytes(arch: string): Buffer {
   const text = tinyProgram[arch];
-  if (text === undefined) throw new Error(`Shoal's own images are not made for ${arch}, only for `
+  if (text === undefined) throw new Error(`Shoal's own images are not built for ${arch}, only for `
     + `${Object.keys(tinyProgram).join(' and ')}`);
   return Buffer.from(text, 'base64');
 }

@@ -11,10 +11,10 @@ export function parseAddress(text: string): Multiaddr {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || port > 65_535) {
-    throw new Error(`${JSON.stringify(text)} is no address: expected HOST:PORT, as in 192.0.2.1:7400`);
+    throw new Error(`${JSON.stringify(text)} is not an address: expected HOST:PORT, as in 192.0.2.1:7400`);
   }
   const kind = isIP(host);
-  if (match?.[1] !== undefined && kind !== 6) throw new Error(`[${host}] is no IPv6 address`);
+  if (match?.[1] !== undefined && kind !== 6) throw new Error(`[${host}] is not an IPv6 address`);
   return multiaddr(`/${kind === 4 ? 'ip4' : kind === 6 ? 'ip6' : 'dns'}/${host}/tcp/${port}`);
 }
 
@@ -23,9 +23,9 @@ function parseMultiaddr(text: string): Multiaddr {
   try {
     parsed = multiaddr(text);
   } catch (error) {
-    throw new Error(`${text} is no multiaddr: ${error instanceof Error ? error.message : String(error)}`);
+    throw new Error(`${text} is not a multiaddr: ${error instanceof Error ? error.message : String(error)}`);
   }
-  if (hostAndPort(parsed) === null) throw new Error(`${text} is no TCP address: expected /ip4/…/tcp/…`);
+  if (hostAndPort(parsed) === null) throw new Error(`${text} is not a TCP address: expected /ip4/…/tcp/…`);
   return parsed;
 }
 

@@ -39,7 +39,7 @@ function decode(path: string, text: string): PrivateKey {
     // Told below, with what to do.
   }
   throw new Error(`${path} holds no Ed25519 key. Restore it from a backup; if there is none, remove the `
-    + 'peer\'s directory and join again as a new peer: without its key it can\'t prove that it is itself.');
+    + 'peer\'s directory and join again as a new peer: without its key it can\'t prove its identity.');
 }
 
 async function readIfThere(path: string): Promise<string | null> {

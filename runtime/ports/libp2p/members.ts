@@ -135,7 +135,7 @@ export function createMembers(options: MembersOptions): Members {
       const signal = AbortSignal.timeout(limits.dialTimeoutMs);
       const stream = await connection.newStream(peerProtocol, { signal, ...streamsPerProtocol });
       if (members.get(member.id) === member) attach(member, stream, connection);
-      else stream.abort(new Error('no member any more'));
+      else stream.abort(new Error('no longer a member'));
     } catch (error) {
       // A connection that can't even open a stream is dead or not wanted.
       connection.abort(error instanceof Error ? error : new Error(String(error)));

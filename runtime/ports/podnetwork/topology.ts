@@ -39,7 +39,7 @@ export function topologyOf(
   const overlap = overlappingNetwork(config?.clusterCIDR ?? '', routes);
   if (overlap !== null) {
     warnings.push(`the pod range ${config?.clusterCIDR} overlaps this host's network ${overlap}, so some addresses `
-      + 'will be unreachable; move that network, or found the cluster with another --cluster-cidr');
+      + 'will be unreachable; move that network, or create the cluster with another --cluster-cidr');
   }
 
   const vital = [self?.address ?? '', ...new Set(routes.flatMap(({ via }) => via ?? []))];

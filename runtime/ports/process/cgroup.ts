@@ -39,7 +39,7 @@ export function openControlGroups(name: string, warn: (line: string) => void): C
     warn('CPU and memory limits of containers are not enforced: no cgroup file system is mounted');
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
-    warn(`CPU and memory limits of containers are not enforced: control groups can't be made (${message})`);
+    warn(`CPU and memory limits of containers are not enforced: cgroups can't be created (${message})`);
   }
   return { create: () => [], oomKills: () => 0, usage: () => null, killAll: () => {}, remove: () => true };
 }

@@ -32,7 +32,7 @@ function builtinName(image: string, builtins: Builtins): string | null {
 
 export function refusal(image: string, builtins: Builtins): string {
   const own = Object.keys(builtins).sort().join(', ');
-  return `image "${image}" needs Docker, which does not run on this machine: the embedded runtime runs only `
+  return `image "${image}" needs Docker, which is not running on this machine: the process runtime runs only `
     + `the machine's own programs (image "shoal.dev/host", with a command)${own === '' ? '' : ` and ${own}`}`;
 }
 

@@ -44,7 +44,7 @@ export function findTool(name: string): string {
       continue;
     }
   }
-  throw new Error(`the embedded runtime needs the program "${name}", which this machine does not have`);
+  throw new Error(`the process runtime needs the program "${name}", which this machine does not have`);
 }
 
 /** A part is at most 1.25 MiB, so that those of one stream are at most `containerLogBytesMax`. */

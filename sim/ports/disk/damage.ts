@@ -14,7 +14,7 @@ export class DiskDamage extends Error {
   override name = 'DiskDamage';
   constructor(path: string, offset: number, what: string) {
     super(`${path} is damaged at byte ${offset}: ${what}. Nothing was changed. Keep a copy of ${directory}. `
-      + `Then restore ${folder} from a backup of this peer's, or remove ${folder} and let the peer come back `
+      + `Then restore ${folder} from a backup of this peer, or remove ${folder} and let the peer come back `
       + 'as a learner with `shoal join ADDRESS --token T`.');
   }
 }
@@ -139,7 +139,7 @@ function refusalOf(damage: Damage, entries: readonly Entry[]): DiskDamage {
     case 'entry': {
       const offset = offsetOf(entries, damage.index), next = offsetOf(entries, damage.index + 1);
       return new DiskDamage(segment, offset, 'the record there fails its checksum, and a valid one follows '
-        + `at byte ${next}, so this is no write that a crash cut short`);
+        + `at byte ${next}, so this is not a write interrupted by a crash`);
     }
   }
 }

@@ -44,7 +44,7 @@ const magic = [0x6b, 0x38, 0x73, 0x00];
 const isEnveloped = (body: Uint8Array): boolean => magic.every((byte, at) => body[at] === byte);
 
 function readObject(body: Uint8Array, depth: number): JsonObject {
-  if (!isEnveloped(body)) throw new Malformed('the body does not begin as a protobuf object does');
+  if (!isEnveloped(body)) throw new Malformed('the body lacks the Kubernetes protobuf prefix');
   const envelope = body.subarray(magic.length), typeMeta = bytesOf(envelope, 1);
   const apiVersion = textOf(bytesOf(typeMeta, 1)), kind = textOf(bytesOf(typeMeta, 2));
   const definition = definitionOfKind(apiVersion, kind);

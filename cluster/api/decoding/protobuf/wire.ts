@@ -30,7 +30,7 @@ export function* fieldsOf(bytes: Uint8Array): Generator<WireField> {
     }
     const length = wire === 1 ? 8 : wire === 5 ? 4 : wire === 2 ? readVarint(bytes, cursor) : -1;
     if (length < 0) throw new Malformed(`field ${number} has wire type ${wire}`);
-    if (length > bytes.length - cursor.at) throw new Malformed(`field ${number} goes beyond the end`);
+    if (length > bytes.length - cursor.at) throw new Malformed(`field ${number} is truncated`);
     const end = cursor.at + length;
     yield { number, wire, varint: 0, bytes: length === 0 ? nothing : bytes.subarray(cursor.at, end) };
     cursor.at = end;
@@ -95,7 +95,7 @@ export function textOf(bytes: Uint8Array): string {
   try {
     return decoder.decode(bytes);
   } catch {
-    throw new Malformed('a text is not valid UTF-8');
+    throw new Malformed('a string is not valid UTF-8');
   }
 }
 

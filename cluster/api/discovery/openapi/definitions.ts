@@ -142,8 +142,8 @@ export function wordsOfReference(field: string, name: string, descriptions: Desc
   if (name === objectMeta) return "Standard object's metadata.";
   switch (field) {
     case 'metadata': return 'Standard list metadata.';
-    case 'spec': return 'What is wanted of it.';
-    case 'status': return 'What was seen of it last. Set by the system.';
+    case 'spec': return 'The desired state.';
+    case 'status': return 'The last observed state. Set by the system.';
     default: return /^.*?\.(?= |$)/.exec(descriptions.of(name)?.text ?? '')?.[0] ?? '';
   }
 }
