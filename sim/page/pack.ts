@@ -141,6 +141,6 @@ function leftOut({ items, earlier, later, spans: { rolesLeftOut } }: Parts): str
     ...earlier === 0 && later === 0 ? []
       : [`${kept}; ${earlier} before them and ${later} after them are left out. Leaders, processes and `
         + 'faults are shown for the whole run.'],
-    ...rolesLeftOut === 0 ? [] : [`${rolesLeftOut} candidatures are left out of the lanes.`],
+    ...rolesLeftOut === 0 ? [] : [`${rolesLeftOut} candidacies are omitted from the lanes.`],
   ];
 }

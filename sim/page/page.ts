@@ -57,7 +57,7 @@ export function escaped(text: string): string {
 function header({ title, verdict, facts, endUs }: Recording): string {
   const words = verdict === null
     ? `<p class="verdict pass"><strong>Passed</strong>
-<span>No oracle had anything to say in ${timeText(endUs)}.</span></p>`
+<span>No check failed in ${timeText(endUs)}.</span></p>`
     : `<div class="verdict fail" id="violation" role="region" aria-label="The violated oracle">
 <p><strong>${escaped(verdict.oracle)}</strong>
 <span>is violated at ${timeText(verdict.atUs)}, event ${verdict.event}</span></p>
@@ -92,7 +92,7 @@ ${button('PageUp', '«', 'Earlier (Page Up)')}${button('ArrowLeft', '‹', 'Prev
 ${button('-', '−', 'Zoom out (−)')}${button('+', '+', 'Zoom in (+)')}
 ${button('0', 'Whole run', 'The whole run (0)')}${
   verdict === null ? button('v', 'To the end', 'The end of the recording (v)')
-    : button('v', 'To the violation', 'Where it was seen (v)')}
+    : button('v', 'To the violation', 'Jump to the violation (v)')}
 </span>
 <span id="traffic" class="faint"></span>
 </div>
@@ -114,10 +114,10 @@ function story({ verdict }: Recording): string {
 <h3>The chain of messages and writes that triggered it
 <button type="button" id="show-chain">Show it</button></h3>
 <ol id="chain" class="steps"></ol>
-<h3>Faults in force</h3>
+<h3>Active faults</h3>
 <ul id="in-force" class="plain"></ul>
 <h3>Notable events in its causal past, newest first</h3>
-<p class="faint">What can have had a part, by the messages that arrived; of that, what bears on
+<p class="faint">Events linked to the failure by delivered messages and relevant to
 ${escaped(verdict?.oracle ?? 'it')}.</p>
 <ol id="led" class="steps"></ol>
 </section>`;
@@ -125,7 +125,7 @@ ${escaped(verdict?.oracle ?? 'it')}.</p>
 
 const states = `<section id="state" aria-labelledby="state-title">
 <h2 id="state-title">Peers at the cursor</h2>
-<p id="outside" class="notice" hidden>No single events are recorded at this time: move the cursor into the
+<p id="outside" class="notice" hidden>No individual events are recorded at this time: move the cursor into the
 unshaded part.</p>
 <div class="scroll"><table>
 <thead><tr>${heads('peer', 'role', 'term', 'leader',
@@ -146,7 +146,7 @@ const events = `<section id="events" aria-labelledby="events-title">
 <button type="button" id="everything">Everything</button>
 </form>
 <div id="frame" tabindex="0" role="region" aria-label="List of events"><table>
-<thead><tr>${heads('time', 'event', 'peer', 'kind', 'what it says')}</tr></thead>
+<thead><tr>${heads('time', 'event', 'peer', 'kind', 'details')}</tr></thead>
 <tbody id="rows"></tbody>
 </table></div>
 <p class="bar under"><span class="buttons"><button type="button" id="earlier">Earlier</button>

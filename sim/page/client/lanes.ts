@@ -178,7 +178,7 @@ function drawOutside({ recording: { window, endUs } }: Run, geometry: Geometry, 
   return parts.filter((part) => part.untilUs > part.fromUs && meets(view, part)).map((part) => {
     const { x, width } = stretch(geometry, view, part);
     return draw('rect', { x, y: geometry.top, width, height: geometry.height - geometry.top - verdictHeight },
-      titled('Only leaders, processes and faults are recorded here, no single events.'));
+      titled('Only leaders, processes and faults are recorded here, not individual events.'));
   });
 }
 

@@ -23,7 +23,7 @@ export function startList(run: Run, store: Store): void {
     rows.replaceChildren(...page.map((item) => row(run, store, item)));
     earlier.disabled = from === 0;
     later.disabled = from + page.length >= wanted.length;
-    part('count').textContent = wanted.length === 0 ? 'nothing passes the filter'
+    part('count').textContent = wanted.length === 0 ? 'no events match the filter'
       : `${from + 1} to ${from + page.length} of ${wanted.length}`;
   }
   function follow({ wanted, item }: Looking, before: Looking | null): void {
@@ -91,7 +91,7 @@ function choices(
 ): (some: ReadonlySet<number>) => void {
   const boxes = all.map(({ at, name, dot }) => {
     const box = make('input', { type: 'checkbox', value: at });
-    const label = make('label', { class: 'choice', title: `${name}; Alt and click for this alone` }, box,
+    const label = make('label', { class: 'choice', title: `${name}; Alt-click to show only this` }, box,
       ...dot === '' ? [] : [make('span', { 'class': `dot ${dot}`, 'aria-hidden': 'true' })], name);
     label.addEventListener('click', (event) => {
       if (!event.altKey) return;

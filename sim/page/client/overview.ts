@@ -72,7 +72,7 @@ function drawWhole({ recording, limitUs }: Run, width: number, row: number, heig
       { class: fault.network ? 'fault network' : 'fault machine' })),
     draw('line', { class: 'window', x1: x(window.fromUs), x2: x(window.untilUs), y1: curveHeight + 1,
       y2: curveHeight + 1 },
-    titled(`single events from ${timeText(window.fromUs)} to ${timeText(window.untilUs)}`)),
+    titled(`individual events from ${timeText(window.fromUs)} to ${timeText(window.untilUs)}`)),
     ...verdict === null ? [] : [draw('line', { class: 'verdict-line', x1: x(verdict.atUs),
       x2: x(verdict.atUs), y1: 0, y2: height })],
   ];
