@@ -2,7 +2,7 @@
 
 export type Volume = Partial<VolumeSources> & { readonly name: string };
 
-/** The sources that Shoal can mount. A valid volume has exactly one. */
+/** A valid volume has exactly one source. A source that only its own volume type reads need not be listed. */
 export interface VolumeSources {
   readonly emptyDir: { readonly medium?: string; readonly sizeLimit?: string };
   readonly configMap: KeyProjection & DefaultMode;
@@ -10,7 +10,6 @@ export interface VolumeSources {
   readonly downwardAPI: DownwardProjection & DefaultMode;
   readonly projected: DefaultMode & { readonly sources?: readonly Projection[] };
   readonly hostPath: { readonly path: string; readonly type?: string };
-  readonly nfs: { readonly server: string; readonly path: string; readonly readOnly?: boolean };
   readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: boolean };
   readonly ephemeral: { readonly volumeClaimTemplate?: { readonly metadata?: object; readonly spec: object } };
 }

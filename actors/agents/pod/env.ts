@@ -9,7 +9,7 @@ import type { Container, EnvVar, Pod, Service } from '../../../cluster/objects/t
 import type { NodeCapacity } from '../../services.ts';
 import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
-import { resourceValue } from './resource-field.ts';
+import { resourceValue } from '../../../cluster/objects/resource-value.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;

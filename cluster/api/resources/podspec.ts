@@ -7,7 +7,7 @@
 import { limits } from '../../limits.ts';
 import { canonicalQuantity } from '../../objects/quantity.ts';
 import type { Container, EnvVar, PodSpec, Toleration } from '../../objects/types.ts';
-import { defaultVolume } from './podvolume-defaults.ts';
+import { defaultVolume } from './volume-types/list.ts';
 import { canonicalList } from './resource-list.ts';
 import type { Loose } from './validate.ts';
 import { isImageReference } from '../../objects/image-reference.ts';

@@ -7,8 +7,8 @@ import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts
 import type { SubPathCall } from '../../../../cluster/ports/volumes.ts';
 import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
-import { allContainers } from './types/mounts.ts';
-import type { Unavailable } from './types/volume-type.ts';
+import { allContainers } from '../../../../cluster/api/resources/volume-types/mounts.ts';
+import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { etcPaths } from './wanted.ts';
 
 export interface MountPlan {

@@ -12,6 +12,7 @@ import { syncMachine } from './sync-machine.ts';
 import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
 import type { Wanted } from './wanted.ts';
+import { keyRingOf } from '../../../../cluster/api/access/keys.ts';
 
 export interface PodVolumes {
   pod(): Pod;
@@ -63,8 +64,10 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
 
   function wanted(): readonly Wanted[] {
     const volumes = mountedVolumes(pod).flatMap((volume) => {
+      const state = services.state();
       const result = wantedVolume({
-        pod, volume, state: services.state(), node: services.self, token: (projection) => tokens(pod, volume, projection),
+        pod, volume, state, node: services.self, hasTokenKeys: keyRingOf(state) !== null,
+        token: (projection) => tokens(pod, volume, projection),
       });
       if (!('error' in result)) return result;
       fail(volume.name, result.error);

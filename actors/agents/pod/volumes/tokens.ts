@@ -10,7 +10,7 @@ import { defaultTokenSeconds, isApiAccessVolume } from '../../../../cluster/obje
 import type { TokenProjection, Volume } from '../../../../cluster/objects/volumes.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { PeerServices } from '../../../services.ts';
-import type { Unavailable } from './types/volume-type.ts';
+import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 
 export type TokenSource = (pod: Pod, volume: Volume, projection: TokenProjection) => string | null | Unavailable;
 

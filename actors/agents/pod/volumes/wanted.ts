@@ -7,9 +7,9 @@ import type { Volume } from '../../../../cluster/objects/volumes.ts';
 import type { NodeDns } from '../../../../cluster/ports/dns.ts';
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { podHostsFile, podResolvConf } from '../../dns/pod-files.ts';
-import { planVolume } from './types/list.ts';
-import { allContainers } from './types/mounts.ts';
-import type { Unavailable, VolumeContext } from './types/volume-type.ts';
+import { planVolume } from '../../../../cluster/api/resources/volume-types/list.ts';
+import { allContainers } from '../../../../cluster/api/resources/volume-types/mounts.ts';
+import type { Unavailable, VolumeContext } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 
 export interface Wanted {
   /** A volume's name, or the path of a file in /etc. */

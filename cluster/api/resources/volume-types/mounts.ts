@@ -1,7 +1,7 @@
 // How a pod's containers mount a volume, as far as that affects setting it up.
 
-import type { Container, Pod } from '../../../../../cluster/objects/types.ts';
-import { mountTarget } from '../../../../../cluster/objects/volumes.ts';
+import type { Container, Pod } from '../../../objects/types.ts';
+import { mountTarget } from '../../../objects/volumes.ts';
 
 export const allContainers = ({ spec }: Pod): readonly Container[] =>
   [...spec.initContainers ?? [], ...spec.containers, ...spec.ephemeralContainers ?? []];

@@ -1,8 +1,10 @@
 // Shared by the volume types whose files come from API objects.
 
-import { defaultFileMode, pathSegments } from '../../../../../cluster/objects/volumes.ts';
-import type { KeyProjection } from '../../../../../cluster/objects/volumes.ts';
-import type { VolumeFile } from '../../../../../cluster/ports/volumes.ts';
+import { defaultFileMode, descendingPathErrors, pathSegments } from '../../../objects/volumes.ts';
+import type { KeyProjection } from '../../../objects/volumes.ts';
+import type { VolumeFile } from '../../../ports/volumes.ts';
+import { invalid, invalidEach, required } from '../validate.ts';
+import type { Errors, Loose } from '../validate.ts';
 import { nestedMountPoints } from './mounts.ts';
 import type { Unavailable, VolumeContext, VolumePlan } from './volume-type.ts';
 
@@ -47,4 +49,34 @@ export function selectKeys(contents: [string, Content][], projection: KeyProject
     else if (!optional) return { error: `${missingKey}: ${key}` };
   }
   return files;
+}
+
+interface WithMode { readonly defaultMode?: number | undefined }
+
+export const withDefaultMode = <T extends WithMode>(source: T): T =>
+  ({ ...source, defaultMode: source.defaultMode ?? defaultFileMode });
+
+export function validateDefaultMode(errors: Errors, { defaultMode }: WithMode, path: string): void {
+  validateMode(errors, defaultMode, `${path}.defaultMode`);
+}
+
+export function validateKeyFiles(errors: Errors, { items = [] }: Loose<KeyProjection>, path: string): void {
+  for (const [i, item] of items.entries()) {
+    if (!item.key) required(errors, `${path}.items[${i}].key`);
+    validateFile(errors, item, `${path}.items[${i}]`);
+  }
+}
+
+export function validateFile(errors: Errors, file: Loose<{ path: string; mode: number }>, at: string): void {
+  const { path = '', mode } = file;
+  if (path === '') required(errors, `${at}.path`);
+  invalidEach(errors, `${at}.path`, path, descendingPathErrors(path));
+  // The atomic writer reserves these names.
+  if (/^\.\.[^/]/.test(path)) invalid(errors, `${at}.path`, path, "must not start with '..'");
+  validateMode(errors, mode, `${at}.mode`);
+}
+
+function validateMode(errors: Errors, mode: number | undefined, path: string): void {
+  if (mode === undefined || (mode >= 0 && mode <= 0o777)) return;
+  invalid(errors, path, mode, 'must be a number between 0 and 0777 (octal), both inclusive');
 }

@@ -1,29 +1,31 @@
-// persistentVolumeClaim and ephemeral: the PersistentVolume that a claim is bound to.
+// persistentVolumeClaim: the PersistentVolume that a claim is bound to.
 
-import { objectKey } from '../../../../../cluster/ids.ts';
-import { matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
-import { controllerOf, resources } from '../../../../../cluster/objects/objects.ts';
-import {
-  claimKey, ephemeralClaimName, isClaimBound, localVolumeOf, volumeKey,
-} from '../../../../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
-import type { Node } from '../../../../../cluster/objects/types.ts';
-import { get } from '../../../../../cluster/state/query.ts';
-import { hostPath } from './host-path.ts';
-import { nfs } from './nfs.ts';
+import { objectKey } from '../../../ids.ts';
+import { matchesNodeSelector } from '../../../objects/node-affinity.ts';
+import { controllerOf, resources } from '../../../objects/objects.ts';
+import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/storage.ts';
+import type { Node } from '../../../objects/types.ts';
+import { get } from '../../../state/query.ts';
+import { planHostPath } from './host-path.ts';
+import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
+import type { VolumeSources } from '../../../objects/volumes.ts';
+import { required } from '../validate.ts';
 
-export const persistentVolumeClaim: VolumeType<'persistentVolumeClaim'> = ({ claimName, readOnly }, context) => {
-  const volume = boundVolume(claimName, context);
-  const plan = 'error' in volume ? volume : planPersistentVolume(volume, context);
-  if ('error' in plan) {
-    return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
-  }
-  return readOnly || plan.readOnly ? { ...plan, readOnly: true, appliesFsGroup: false } : plan;
+export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeClaim']> = {
+  validate(errors, { claimName }, path) {
+    if (!claimName) required(errors, `${path}.claimName`);
+  },
+  plan({ claimName, readOnly }, context) {
+    const volume = boundVolume(claimName, context);
+    const plan = 'error' in volume ? volume : planPersistentVolume(volume, context);
+    if ('error' in plan) {
+      return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
+    }
+    return readOnly || plan.readOnly ? { ...plan, readOnly: true, appliesFsGroup: false } : plan;
+  },
 };
-
-export const ephemeral: VolumeType<'ephemeral'> = (_, context) =>
-  persistentVolumeClaim({ claimName: ephemeralClaimName(context.pod, context.volume.name) }, context);
 
 function boundVolume(claimName: string, context: VolumeContext): PersistentVolume | Unavailable {
   const { state, pod } = context;
@@ -45,10 +47,12 @@ function planPersistentVolume(volume: PersistentVolume, context: VolumeContext):
   if (spec.volumeMode === 'Block') return { error: `volume "${name}" has volumeMode Block, which Shoal can't mount` };
   if (!isReachable(volume, context)) return { error: `the node affinity of volume "${name}" does not match this node` };
   const { mountOptions = [] } = spec;
-  if (spec.nfs !== undefined) return nfs({ ...spec.nfs, mountOptions });
+  if (spec.nfs !== undefined) return planNfs({ ...spec.nfs, mountOptions });
   if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only nfs volumes support` };
-  if (spec.hostPath !== undefined) return hostPath(spec.hostPath);
-  if (spec.local !== undefined) return { ...hostPath({ path: spec.local.path, type: 'Directory' }), appliesFsGroup: true };
+  if (spec.hostPath !== undefined) return planHostPath(spec.hostPath);
+  if (spec.local !== undefined) {
+    return { ...planHostPath({ path: spec.local.path, type: 'Directory' }), appliesFsGroup: true };
+  }
   const local = localVolumeOf(volume);
   if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
   return { source: { kind: 'local', handle: local.handle }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };

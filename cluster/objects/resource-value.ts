@@ -1,12 +1,17 @@
 // The downward API's `resourceFieldRef`: a container's request or limit as a number.
 
-import type { ResourceFieldRef } from '../../../cluster/objects/lifecycle-types.ts';
-import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
-import type { Container } from '../../../cluster/objects/types.ts';
-import type { NodeCapacity } from '../../services.ts';
+import type { ResourceFieldRef } from './lifecycle-types.ts';
+import { quantityMilli, quantityValue } from './quantity.ts';
+import type { Container } from './types.ts';
+
+export interface Allocatable {
+  readonly cpuMilli: number;
+  readonly memoryBytes: number;
+  readonly ephemeralStorageBytes?: number | undefined;
+}
 
 /** In units of the divisor, rounded up. A container without a limit may use all that the node can allocate. */
-export function resourceValue(ref: ResourceFieldRef, container: Container, allocatable: NodeCapacity): string {
+export function resourceValue(ref: ResourceFieldRef, container: Container, allocatable: Allocatable): string {
   const isLimit = ref.resource.startsWith('limits.');
   const name = ref.resource.slice(ref.resource.indexOf('.') + 1);
   const parse = name === 'cpu' ? quantityMilli : quantityValue;
@@ -16,7 +21,7 @@ export function resourceValue(ref: ResourceFieldRef, container: Container, alloc
   return String(Math.ceil(amount / divisor));
 }
 
-function nodeAmount(name: string, allocatable: NodeCapacity): number {
+function nodeAmount(name: string, allocatable: Allocatable): number {
   switch (name) {
     case 'cpu': return allocatable.cpuMilli;
     case 'memory': return allocatable.memoryBytes;
