@@ -34,7 +34,7 @@ export function createLifecycleOracle(
   nameOf: (peer: PeerId) => string,
 ): LifecycleOracle {
   const reports = createReportsOracle(report), kept = createKeptOracle(report);
-  const environment = createEnvironmentOracle(report), turns = createTurnsOracle(report, history);
+  const environment = createEnvironmentOracle(report, history, containers), turns = createTurnsOracle(report, history);
   const departures = createDeparturesOracle(report, containers, nameOf, history);
   const generations = createGenerationsOracle(report, history);
   const probes = createProbesOracle(report);
@@ -44,6 +44,7 @@ export function createLifecycleOracle(
       reports.happened(what, container, ip);
       probes.happened(what, container);
       kept.happened(what, container);
+      if (what === 'ended') environment.exited(container);
     },
     applied(state, command, seen, changes) {
       if (seen === null) reports.applied(changes);

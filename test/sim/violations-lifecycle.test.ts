@@ -112,6 +112,29 @@ test('environment-as-told: who wins, what a value speaks of, what nobody has ask
   assert.equal(make({ ...own, PATH_OF_ANOTHER: 'x' }), ['environment-as-told']);
 });
 
+test('environment-as-told: a container with mounts may have values from during its launch, but no older ones', () => {
+  const make = (level: string): readonly string[] => {
+    const envFrom = ['old', 'launch', 'new'].map((name) => ({ configMapRef: { name, optional: true } }));
+    const { commit, checker, said } = withPod({ containers: [{ name: 'app', image: 'app:1', envFrom }] });
+    const call = (request: object) => checker.lifecycle.called('a', request as RuntimeCall, checker.history.state);
+    const setLevel = (name: string) => {
+      const map = { apiVersion: 'v1', kind: 'ConfigMap', data: { LEVEL: name } };
+      commit([create(objectKey(resources.configMaps, 'default', name), map)]);
+    };
+    const container = { ...fact('created'), mounts: [], env: [{ name: 'LEVEL', value: level }] };
+    setLevel('old');
+    setLevel('launch');
+    call({ call: 'create-sandbox', sandbox: { pod: container.pod } });
+    setLevel('new');
+    call({ call: 'create-container', container });
+    return said;
+  };
+  assert.equal(make('new'), []);
+  assert.equal(make('launch'), []);
+  assert.equal(make('old'), ['environment-as-told']);
+  assert.equal(make('never'), ['environment-as-told']);
+});
+
 test('kept-as-told: the containers of a pod that is over, which nobody has deleted', () => {
   const remove = (call: RuntimeCall, restartPolicy: 'Never' | 'Always', ended = true): readonly string[] => {
     const { checker, end, said } = withPod({ restartPolicy });
