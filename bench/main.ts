@@ -11,6 +11,7 @@ import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
 import { benchMishaps } from './mishaps.ts';
+import { benchOutages } from './outages.ts';
 import { benchPeers } from './peers.ts';
 import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
@@ -29,6 +30,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
+  outages: benchOutages,
   mishaps: benchMishaps,
   scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
 };

@@ -33,7 +33,9 @@ export interface ScalingRules {
   readonly stabilizationWindowSeconds?: number;
   readonly selectPolicy?: 'Max' | 'Min' | 'Disabled';
   readonly tolerance?: string;
-  readonly policies: readonly { readonly type: 'Pods' | 'Percent'; readonly value: number; readonly periodSeconds: number }[];
+  readonly policies: readonly {
+    readonly type: 'Pods' | 'Percent'; readonly value: number; readonly periodSeconds: number;
+  }[];
 }
 
 export interface Autoscaler extends KubeObject {

@@ -21,7 +21,8 @@ export function withIdentityCheck(containers: ContainersOracle, report: Report, 
     for (const { machine: elsewhere, container: { pod: other } } of containers.live()) {
       if (other.namespace !== pod.namespace || other.name !== pod.name || other.uid === pod.uid) continue;
       if (wasRemoved(elsewhere, other.uid) || wasRemoved(machine, pod.uid)) continue;
-      report('one-pod-per-ordinal', `${pod.name} (${pod.uid}) starts on ${machine} while ${other.uid} runs on ${elsewhere}`);
+      report('one-pod-per-ordinal',
+        `${pod.name} (${pod.uid}) starts on ${machine} while ${other.uid} runs on ${elsewhere}`);
     }
   }
 

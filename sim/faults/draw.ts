@@ -20,6 +20,7 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'pause': 3, 'roll': 1, 'move': 1,
   'slow-disk': 2, 'disk-fails': 1, 'full-disk': 1, 'rot': 1, 'misdirect': 0.5, 'wipe': 1, 'restore': 1,
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
+  'rough-return': 1,
 };
 
 /** Milliseconds. */
@@ -35,6 +36,7 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'rot': [50, 20_000], 'misdirect': [500, 20_000], 'wipe': [50, 20_000], 'restore': [1_000, 30_000],
   'clocks': [1_000, 60_000], 'rates': [1_000, 60_000], 'runtime': [5_000, 60_000], 'containers': [1, 2],
   'late': [5_000, 60_000], 'leave': [1_000, 40_000], 'replace': [1_000, 40_000],
+  'rough-return': [10_000, 30_000],
 };
 
 export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {
@@ -45,8 +47,20 @@ export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, heal
     const atMs = own.between(fromMs, Math.max(fromMs, healMs - 1_000));
     const forMs = Math.min(healMs - atMs, drawDuration(own, fault));
     const drawn = drawFault(own, fault, peers, { atMs, forMs });
+    if (fault === 'rough-return' && drawn.kind === 'crash') return [drawn, ...drawReturn(own, drawn, peers, healMs)];
     return drawn.kind === 'wipe' && own.chance(1, 2) ? [drawn, drawPast(own, drawn, healMs)] : [drawn];
   }).flat();
+}
+
+/** A peer that returns fetches a snapshot and removes orphans. Independent faults rarely hit those few seconds. */
+function drawReturn(random: Random, crash: FaultOf<'crash'>, peers: number, healMs: number): readonly Fault[] {
+  const { atMs, peers: [peer = 1] } = crash;
+  const forMs = Math.min(healMs - atMs, crash.forMs + random.between(5_000, 20_000));
+  const links = upTo(peers).filter((other) => other !== peer).map((other) => [other, peer] as const);
+  return [
+    { atMs, forMs, kind: 'links', links, conditions: { ...plainLink, lossPpm: random.between(50_000, 300_000) } },
+    { atMs, forMs, kind: 'runtime', peer, faults: { removeFails: random.between(300, 900) } },
+  ];
 }
 
 /** Whoever comes back without a disk often comes back in the past, until somebody sets its clock. */
@@ -93,6 +107,7 @@ function drawFault(random: Random, fault: FaultClass, peers: number, timed: Time
       const some = drawSome(random, peers, Math.ceil(peers / 2));
       return { ...timed, kind: 'crash', peers: random.chance(1, 8) ? upTo(peers) : some };
     }
+    case 'rough-return': return { ...timed, kind: 'crash', peers: [peer] };
     case 'crash-loop': return { ...timed, kind: 'crash-loop', peer, everyMs: random.between(200, 4_000) };
     case 'crash-within': {
       const port = (['any', 'disk', 'network', 'containers', 'clients'] as const)[random.below(5)] ?? 'any';

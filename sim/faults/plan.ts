@@ -23,6 +23,7 @@ export const faultClasses = [
   'crash', 'crash-loop', 'crash-within', 'crash-leader', 'power', 'pause', 'roll', 'move',
   'slow-disk', 'disk-fails', 'full-disk', 'rot', 'misdirect', 'wipe', 'restore',
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
+  'rough-return',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
@@ -188,7 +189,7 @@ const userShare = [1, 4] as const;
 /** Of two members, none can be spared; one machine alone holds everything, and has no links. */
 const peersMin: Partial<Readonly<Record<FaultClass, number>>> = {
   'leave': 3, 'replace': 3, 'wipe': 3, 'restore': 3, 'rot': 3, 'misdirect': 3,
-  'late': 2, 'cut-leader': 3, 'roll': 2, 'move': 2,
+  'late': 2, 'cut-leader': 3, 'roll': 2, 'move': 2, 'rough-return': 2,
   'partition': 2, 'links': 2, 'gray': 2, 'bandwidth': 2, 'clog': 2, 'flap': 2, 'swizzle': 2,
 };
 /** Faults begin once a cluster can have formed. */

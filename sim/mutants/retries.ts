@@ -1,6 +1,5 @@
 // Bugs in which something that failed once is not tried again.
 
-import { writers } from './mutant.ts';
 import type { Mutant } from './mutant.ts';
 
 export const retryMutants: readonly Mutant[] = [
@@ -8,13 +7,16 @@ export const retryMutants: readonly Mutant[] = [
     name: 'lost-chunk-not-resent', area: 'raft', oracle: 'snapshot-resumes',
     what: 'a lost chunk of a snapshot is never sent again',
     edits: [{ file: 'cluster/log/snapshot.ts', find: '  transfer.sent = transfer.reported;\n', replace: '' }],
-    draw: { classes: ['links', 'crash', 'partition', 'flap', 'late'], users: writers, chaosOnly: true },
+    draw: { classes: ['rough-return'], users: ['bookkeeper', 'lodger'], chaosOnly: true },
   },
   {
     name: 'orphan-sweep-gives-up', area: 'controllers', oracle: 'no-orphans',
     what: 'an orphaned container whose removal failed once is never removed',
-    edits: [{ file: 'actors/agents/kubelet/orphans.ts', find: 'if (failed) underWay.delete(uid);', replace: 'if (failed) return;' }],
-    draw: { classes: ['runtime', 'crash'], users: ['hasty', 'replacer'] },
+    edits: [{
+      file: 'actors/agents/kubelet/orphans.ts',
+      find: 'if (failed) underWay.delete(uid);', replace: 'if (failed) return;',
+    }],
+    draw: { classes: ['rough-return'], users: ['hasty', 'replacer'] },
   },
   {
     name: 'failed-init-counts', area: 'controllers', oracle: 'init-first',

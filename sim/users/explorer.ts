@@ -60,7 +60,8 @@ export function* lifeOf(resource: Resource, number: number, random: Random): Scr
     const write: Call = pick<Call>(random, stored === null ? [apply, { method: 'POST', path: collection, body }] : [
       apply,
       { method: 'PUT', path, body: labelled(stored, step) },
-      { method: 'PATCH', patch: pick(random, ['merge', 'strategic'] as const), path, body: { metadata: { labels: { step } } } },
+      { method: 'PATCH', patch: 'merge', path, body: { metadata: { labels: { step } } } },
+      { method: 'PATCH', patch: 'strategic', path, body: { metadata: { labels: { step } } } },
       { method: 'PATCH', patch: 'json', path, body: [{ op: 'replace', path: '/metadata/labels/step', value: step }] },
     ]);
     const dryRun = random.chance(1, 4);
@@ -73,7 +74,9 @@ export function* lifeOf(resource: Resource, number: number, random: Random): Scr
     const read = drawRead(resource, sample.metadata.name, stored, random);
     const found = yield read;
     const object = read.path === collection ? listAt(found.object, 'items')[0] as KubeObject | undefined : found.object;
-    if (stepOf(object) !== stepOf(stored)) return `${unexpected(read, found)}: step ${stepOf(object)}, not ${stepOf(stored)}`;
+    if (stepOf(object) !== stepOf(stored)) {
+      return `${unexpected(read, found)}: step ${stepOf(object)}, not ${stepOf(stored)}`;
+    }
   }
   return yield* deletionOf(resource, stored, random);
 }
@@ -110,7 +113,9 @@ function drawRead(resource: Resource, name: string, stored: KubeObject | null, r
 
 function* deletionOf(resource: Resource, { metadata: { name, uid } }: KubeObject, random: Random): Script {
   const collection = collectionOf(resource), path = `${collection}/${name}`;
-  const inert: Call = { method: 'DELETE', path, body: pick(random, [{ dryRun: ['All'] }, { preconditions: { uid: 'other' } }]) };
+  const inert: Call = {
+    method: 'DELETE', path, body: pick(random, [{ dryRun: ['All'] }, { preconditions: { uid: 'other' } }]),
+  };
   const propagationPolicy = pick(random, ['Background', 'Foreground']);
   const real: Call = resource.verbs.includes('deletecollection') && random.chance(1, 3)
     ? { method: 'DELETE', path: collection, query: `fieldSelector=metadata.name%3D${name}`, body: { propagationPolicy } }
@@ -120,7 +125,7 @@ function* deletionOf(resource: Resource, { metadata: { name, uid } }: KubeObject
     const { status, object } = yield { method: 'GET', path };
     const isLive = status === 200 && object.metadata.deletionTimestamp === undefined;
     if (isLive !== (call === inert)) {
-      return `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and the object is ${isLive ? 'live' : 'deleted'}`;
+      return `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and it is ${isLive ? 'live' : 'deleted'}`;
     }
   }
   return null;

@@ -52,7 +52,9 @@ export function limitReplicas(
 }
 
 /** How many replicas the policies still allow in this direction. Each counts from the start of its own period. */
-function allowedStep(rules: ScalingRules, direction: 1 | -1, current: number, history: ScalingHistory, nowMs: number): number {
+function allowedStep(
+  rules: ScalingRules, direction: 1 | -1, current: number, history: ScalingHistory, nowMs: number,
+): number {
   if (rules.selectPolicy === 'Disabled') return 0;
   const steps = rules.policies.map(({ type, value, periodSeconds }) => {
     const changed = within(history.changes, periodSeconds, nowMs).reduce((sum, one) => sum + one, 0);

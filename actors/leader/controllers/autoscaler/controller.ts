@@ -70,7 +70,9 @@ function confirmChange(autoscaler: Autoscaler, memory: Memory): void {
   memory.submitted = null;
 }
 
-function evaluate(services: PeerServices, autoscaler: Autoscaler, memory: Memory, context: ReconcileContext): Reconciliation {
+function evaluate(
+  services: PeerServices, autoscaler: Autoscaler, memory: Memory, context: ReconcileContext,
+): Reconciliation {
   const target = targetOf(services.state(), autoscaler), nowMs = services.nowMs();
   const readings = 'pods' in target && target.replicas > 0 ? readMetrics(services, target, memory, context) : [];
   if (!Array.isArray(readings)) return readings;
@@ -79,8 +81,12 @@ function evaluate(services: PeerServices, autoscaler: Autoscaler, memory: Memory
 
   if (memory.recommendations.length === 0) remember(memory.recommendations, { atMs: nowMs, replicas: target.replicas });
   const decision = decide(target, readings, memory, nowMs), { replicas, conditions } = decision;
-  const counts = { currentReplicas: target.replicas, desiredReplicas: replicas, currentMetrics: readings.map(metricStatus) };
-  if (replicas === target.replicas) return writeStatus(autoscaler, counts, [decision.ableToScale, ...conditions], context);
+  const counts = {
+    currentReplicas: target.replicas, desiredReplicas: replicas, currentMetrics: readings.map(metricStatus),
+  };
+  if (replicas === target.replicas) {
+    return writeStatus(autoscaler, counts, [decision.ableToScale, ...conditions], context);
+  }
 
   const op = target.scaleTo(replicas);
   if (typeof op === 'string') {
@@ -116,7 +122,9 @@ function readMetrics(
   return calls.length === 0 ? readings : { steps: [{ ops: [], denied: new Wanted(calls) }] };
 }
 
-function measure(services: PeerServices, target: Target, memory: Memory, context: ReconcileContext): UsageFound | 'measuring' {
+function measure(
+  services: PeerServices, target: Target, memory: Memory, context: ReconcileContext,
+): UsageFound | 'measuring' {
   if (services.usage === undefined) return new Map();
   const nodes = [...new Set(target.pods.flatMap(({ spec }) => spec.nodeName ? nodeName(spec.nodeName) : []))];
   services.usage({ nodes, pods: true }, (found) => {

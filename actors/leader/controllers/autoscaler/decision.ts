@@ -28,15 +28,23 @@ export const ableToScale = (reason: string, message: string): Condition =>
   ({ type: 'AbleToScale', status: 'True', reason, message });
 
 /** Also adds the recommendation to the history. */
-export function decide(workload: Workload, readings: readonly Reading[], history: ScalingHistory, nowMs: number): Decision {
+export function decide(
+  workload: Workload, readings: readonly Reading[], history: ScalingHistory, nowMs: number,
+): Decision {
   const { autoscaler, replicas: current } = workload, { minReplicas = 1, maxReplicas } = autoscaler.spec;
   const hold = (...conditions: Condition[]): Decision => ({
     replicas: current, why: '', conditions,
     ableToScale: ableToScale('SucceededGetScale', "the HPA controller was able to get the target's current scale"),
   });
-  if (current === 0) return hold(inactive('ScalingDisabled', 'scaling is disabled since the replica count of the target is zero'));
-  if (current > maxReplicas) return { ...hold(), replicas: maxReplicas, why: 'Current number of replicas above Spec.MaxReplicas' };
-  if (current < minReplicas) return { ...hold(), replicas: minReplicas, why: 'Current number of replicas below Spec.MinReplicas' };
+  if (current === 0) {
+    return hold(inactive('ScalingDisabled', 'scaling is disabled since the replica count of the target is zero'));
+  }
+  if (current > maxReplicas) {
+    return { ...hold(), replicas: maxReplicas, why: 'Current number of replicas above Spec.MaxReplicas' };
+  }
+  if (current < minReplicas) {
+    return { ...hold(), replicas: minReplicas, why: 'Current number of replicas below Spec.MinReplicas' };
+  }
 
   const wanted = ({ result }: Reading): number => typeof result === 'string' ? -1 : Math.max(0, result.replicas);
   const [highest] = readings.toSorted((a, b) => wanted(b) - wanted(a));
@@ -45,7 +53,8 @@ export function decide(workload: Workload, readings: readonly Reading[], history
   // The metric that is missing might have asked for more, so the others may only scale up.
   const failed = readings.find(({ result }) => typeof result === 'string');
   if (failed !== undefined && recommended < current) {
-    return hold(inactive(`FailedGet${failed.type}Metric`, `the HPA was unable to compute the replica count: ${failed.result}`));
+    const why = `the HPA was unable to compute the replica count: ${failed.result}`;
+    return hold(inactive(`FailedGet${failed.type}Metric`, why));
   }
 
   const stable = stabilize(autoscaler, current, recommended, history, nowMs);
@@ -77,5 +86,6 @@ function describe({ type, source: { name, metric, target } }: Reading): string {
 
 /** An entry of `status.currentMetrics`. One that failed stays empty, so that positions match `spec.metrics`. */
 export function metricStatus({ type, source: { target: _, ...identity }, result }: Reading): object {
-  return typeof result === 'string' ? { type: '' } : { type, [sourceFields[type]]: { ...identity, current: result.current } };
+  if (typeof result === 'string') return { type: '' };
+  return { type, [sourceFields[type]]: { ...identity, current: result.current } };
 }

@@ -61,7 +61,8 @@ export function recommendFromPods(
     return sample.starting ? [] : [{ ...sample, value: busy }];
   });
   const replicas = Math.ceil(level(assumed) * assumed.length / goal);
-  const isConsistent = Math.sign(level(assumed) - goal) === direction && Math.sign(replicas - workload.replicas) === direction;
+  const isConsistent = Math.sign(level(assumed) - goal) === direction
+    && Math.sign(replicas - workload.replicas) === direction;
   const scales = isConsistent && !isNearTarget(workload, level(assumed) / goal);
   return { replicas: scales ? replicas : workload.replicas, current };
 }

@@ -41,6 +41,8 @@ function isWarmingUp(pod: Pod, { takenAtMs, windowMs }: NodeUsage, nowWallMs: nu
   const startedMs = parseTime(pod.status?.startTime);
   const changedMs = parseTime(conditionOf(pod.status?.conditions, 'Ready')?.lastTransitionTime);
   if (startedMs === null || changedMs === null) return true;
-  if (nowWallMs - startedMs < autoscalerLimits.cpuInitializationMs) return !isReady(pod) || takenAtMs - windowMs < changedMs;
+  if (nowWallMs - startedMs < autoscalerLimits.cpuInitializationMs) {
+    return !isReady(pod) || takenAtMs - windowMs < changedMs;
+  }
   return !isReady(pod) && changedMs - startedMs < autoscalerLimits.initialReadinessMs;
 }

@@ -45,7 +45,8 @@ export function targetOf(state: State, autoscaler: Autoscaler): Target | Conditi
     pods: list<Pod>(state, resources.pods, namespace)
       .filter((pod) => isActive(pod) && matchesRequirements(parsed.value, pod.metadata.labels)),
     scaleTo(replicas) {
-      const next = withAt(scale.withReplicas(object, replicas), 'metadata.generation', (object.metadata.generation ?? 0) + 1);
+      const { generation = 0 } = object.metadata;
+      const next = withAt(scale.withReplicas(object, replicas), 'metadata.generation', generation + 1);
       return resource.validate(next, object)[0]?.message ?? updateOp(nameOfResource(named), object, next);
     },
   };
