@@ -10,14 +10,16 @@ export const known = [
     matches: [/\[delete collection\] body/],
   },
   {
-    reason: "absent fields stay absent, where Go's encoder writes null or an empty value",
+    reason: "empty and absent fields are not converted into each other, as Go's encoder does",
     matches: [
       /: Shoal (undefined|\[\]), Kubernetes (null|""|0|([{},]|"\w+":|null|""|0)+)$/,
+      /: Shoal 0, Kubernetes undefined$/,
     ],
   },
   {
     reason: 'both refuse the object, but blame different fields',
     matches: [
+      /^Pod \[without spec\.volumes.*\] fields:/, /^Service .* code: Shoal 422.*Kubernetes 500$/,
       /^(Deployment|ReplicaSet|StatefulSet|DaemonSet) \[without spec(\.selector)?\] fields:/,
       /^(\w+WebhookConfiguration|CSIDriver|Node|EndpointSlice|CustomResourceDefinition|HorizontalPodAutoscaler) \[.*\] fields:/,
     ],
@@ -36,7 +38,7 @@ export const known = [
   },
   {
     reason: 'no bookkeeping for features that Shoal lacks: CSI drivers, changing the Service range, beta DaemonSets',
-    matches: [/vac-protection/, /^CSIDriver .*generation/, /^ServiceCIDR \[delete\]/, /daemonset\.template\.generation/],
+    matches: [/vac-protection/, /^CSIDriver .*generation/, /^(ServiceCIDR|VolumeAttributesClass) \[delete\]/, /daemonset\.template\.generation/],
   },
   {
     reason: 'names of Events and disruption budgets must be DNS subdomains, like those of other kinds',
@@ -45,7 +47,7 @@ export const known = [
   {
     reason: 'earlier releases of Shoal accepted these objects, so it still does',
     matches: [
-      /^StatefulSet \[dotted name\] code/, /^Job \[status\] code/,
+      /^Job \[status\] code/,
       /^HorizontalPodAutoscaler \[without spec\.scaleTargetRef\.apiVersion\] code/,
     ],
   },
@@ -54,8 +56,17 @@ export const known = [
     matches: [/^Node .*node\.kubernetes\.io\/not-ready/],
   },
   {
+    reason: "three warnings name the field's path instead of printing its contents",
+    matches: [/warnings.*(overlapping paths|hostIP set without hostPort|has no sources provided)/],
+  },
+  {
+    reason: 'a pod that needs no grace period is removed in one write, without being marked first',
+    matches: [/^Pod \[delete\] body\.metadata\.deletionTimestamp/],
+  },
+  { reason: 'Shoal comes with a default StorageClass', matches: [/storageClassName: Shoal "local"/] },
+  {
     reason: 'not supported yet',
-    matches: [/does not act on it yet/, /^(Node|Service|Pod) \[discovery\] subresources/],
+    matches: [/does not act on it yet/, /^(Node|Service|Pod) \[discovery\] subresources/, /IPv6|DualStack/],
   },
   {
     reason: 'the two clusters differ in version, administrator, rule order or address ranges',

@@ -7,7 +7,7 @@ import type { KubeObject } from '../../objects/types.ts';
 
 type Warnings = Generator<string, void, void>;
 
-const checks = [deprecatedLabels, emptySelectors, repeatedEntries, overlappingPaths, containerProblems, portProblems];
+const checks = [deprecatedLabels, emptySelectors, repeatedEntries, volumeProblems, containerProblems, portProblems];
 
 /** `prefix` leads to the pod's `metadata` and `spec`: empty, or a path that ends in a dot. */
 export function podWarnings(object: KubeObject, prefix: string): string[] {
@@ -18,7 +18,7 @@ export function podWarnings(object: KubeObject, prefix: string): string[] {
   const spec = at(object, `${prefix}spec`);
   for (const check of checks) {
     for (const warning of check(spec, `${prefix}spec.`)) {
-      if (warnings.length >= limits.complaintsMax) return warnings;
+      if (warnings.length >= limits.warningsMax) return warnings;
       warnings.push(`${prefix}spec.${warning}`);
     }
   }
@@ -96,11 +96,14 @@ function* repeatedEntries(spec: unknown): Warnings {
   }
 }
 
-function* overlappingPaths(spec: unknown): Warnings {
+function* volumeProblems(spec: unknown): Warnings {
   const items = ['configMap', 'secret', 'downwardAPI']
     .flatMap((source) => [`${source}.items[]`, `projected.sources[].${source}.items[]`]);
   for (const [path, volume] of find(spec, 'volumes[]')) {
     for (const { value } of repeated(find(volume, ...items), 'path')) yield `${path}: overlapping paths: ${value}`;
+    for (const [where, source] of find(volume, 'projected.sources[]')) {
+      if (Object.keys(fieldsOf(source)).length === 0) yield `${path}.${where}: has no sources provided`;
+    }
   }
 }
 
