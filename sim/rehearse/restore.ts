@@ -54,8 +54,6 @@ async function restoreObjects(cluster: Cluster, { objects }: Snapshot): Promise<
     ({ object, locate: () => `cannot reproduce ${object.kind} ${object.metadata.name} in the simulator` })), 'create');
   await create(objects.foundation);
   await create(objects.pods);
-  // Tolerations that a client wrote count as explicit, which would exempt the pods from eviction rate limits.
-  for (const pod of objects.pods) await cluster.client.patch(pod, { metadata: { managedFields: [{}] } });
   await create(objects.workloads.filter(({ kind }) => kind === 'ReplicaSet'));
   await cluster.sleep(adoptionMs);
   await create(objects.workloads.filter(({ kind }) => kind !== 'ReplicaSet'));

@@ -1,11 +1,11 @@
 // One trial: restores the snapshot, injects one permanent failure, and watches until nothing more happens.
 
+import { controllerOf } from '../../cluster/objects/objects.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
 import { podsOnNode } from '../../cluster/state/query.ts';
 import { timingsOf } from '../../cluster/state/timings.ts';
-import {
-  applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf,
-} from '../runner/applications.ts';
+import { nullIfMissing } from '../../sdk/client.ts';
+import { applicationId, countReplicas, isAvailable, listApplications, podsOf } from '../runner/applications.ts';
 import type { Cluster } from '../runner/cluster.ts';
 import { podsToDrain } from '../runner/drain.ts';
 import { createInjector } from '../runner/inject.ts';
@@ -37,6 +37,7 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
 
 export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
   return withRestored(snapshot, async (cluster) => {
+    if (failure.kind !== 'drain') await disownPods(cluster, failure.nodes);
     const state = cluster.state();
     const before = listApplications(state)
       .map((workload) => ({ workload, pods: podsOf(state, workload).filter((pod) => isAvailable(cluster, pod)) }))
@@ -72,13 +73,23 @@ export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
   });
 }
 
-/** An upper bound on the time from the failure until the pods still on the dead nodes are evicted. */
+/** Tolerations that a client wrote count as explicit, which would exempt restored pods from eviction rate limits. */
+async function disownPods({ client, state }: Cluster, nodes: readonly string[]): Promise<void> {
+  for (const pod of nodes.flatMap((node) => podsOnNode(state(), node))) {
+    await client.patch(pod, { metadata: { managedFields: [{}] } }).catch(nullIfMissing);
+  }
+}
+
+/**
+ * An upper bound on the time from the failure until the pods still on the dead nodes are evicted. Only a ReplicaSet
+ * replaces a pod that its node can't confirm as stopped, so other evictions aren't worth waiting for.
+ */
 function evictionDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
   if (kind === 'drain' || cluster.leader() === undefined) return 0;
   const state = cluster.state();
   const { nodeGraceSeconds, tolerationSeconds, evictionIntervalSeconds } = timingsOf(state);
   const longest = nodes.flatMap((node) => podsOnNode(state, node))
-    .filter((pod) => isActive(pod) && applicationOf(state, pod) !== null)
+    .filter((pod) => isActive(pod) && controllerOf(pod)?.kind === 'ReplicaSet')
     .flatMap(({ spec }) => spec.tolerations ?? [])
     .reduce((most, toleration) => Math.max(most, toleration.tolerationSeconds ?? 0), tolerationSeconds);
   return (nodeGraceSeconds + longest + evictionIntervalSeconds * (nodes.length - 1)) * 1000;

@@ -18,10 +18,12 @@ const callsOut = new Set(['MutatingWebhookConfiguration', 'ValidatingWebhookConf
 /** Time for the controllers to give new namespaces their service accounts and to establish new CRDs. */
 const establishMs = 500;
 const retryMs = 500;
+/** Concurrent writes share their rounds of replication, which saves most of the events of a restore. */
+const createdAtOnceMax = 50;
 
 export const isSkipped = ({ object }: Manifest): boolean => callsOut.has(object.kind);
 
-/** Definitions go first and workloads last. Missing namespaces are created. */
+/** Definitions go first and workloads last. Missing namespaces are created. Only `apply` keeps the order. */
 export async function applyManifests(
   cluster: Cluster, manifests: readonly Manifest[], verb: 'apply' | 'create' = 'apply',
 ): Promise<void> {
@@ -33,7 +35,11 @@ export async function applyManifests(
   for (const manifest of definitions) await send(cluster, manifest, 'apply');
   if (definitions.length > 0) await cluster.sleep(establishMs);
   for (const manifest of stages.others ?? []) await send(cluster, manifest, 'apply');
-  for (const manifest of stages.workloads ?? []) await send(cluster, manifest, verb);
+  const { workloads = [] } = stages;
+  const batchSize = verb === 'create' ? createdAtOnceMax : 1;
+  for (let first = 0; first < workloads.length; first += batchSize) {
+    await Promise.all(workloads.slice(first, first + batchSize).map((manifest) => send(cluster, manifest, verb)));
+  }
 }
 
 function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Manifest[] {

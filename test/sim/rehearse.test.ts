@@ -83,7 +83,7 @@ test('a snapshot keeps every pod on its node, and holds no environment values', 
   const pods = objects.filter(({ kind }) => kind === 'Pod');
   const placed = ({ metadata, spec }) => `${metadata.name} ${spec.nodeName}`;
   assert.equal(pods.map(placed), snapshot.objects.pods.map(placed));
-  assert.is(pods.filter(({ metadata }) => metadata.ownerReferences && !metadata.managedFields).length, 9);
+  assert.is(pods.filter(({ metadata }) => metadata.ownerReferences).length, 9);
 });
 
 test('start-up time is the median of pods that never restarted, or an assumption', () => {
