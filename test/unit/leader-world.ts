@@ -187,6 +187,8 @@ export function createWorld(): World {
     },
     setLiveness(peer, status, ready = true, reason = '') {
       const id = peerId(peer);
+      // Gossip suspects a member before it declares it dead.
+      if (status === 'dead' && gossip.get(id)?.status === 'alive') world.setLiveness(peer, 'suspect', ready, reason);
       const beat: Beat = {
         peer: id,
         incarnation: 1,

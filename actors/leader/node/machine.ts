@@ -60,7 +60,7 @@ export function nodeMachine(wake: (name: string) => void, graceMs: () => number 
         on: {
           seen: [
             { guard: 'suspect', target: 'suspect' },
-            { guard: 'deadWithoutGrace', target: 'unreachable' },
+            // A death that this peer never suspected is hearsay, typically from a node that was cut off.
             { guard: 'dead', target: 'suspect' },
             // A beat says more than liveness: whether the runtime answers.
             { guard: 'alive', actions: 'wake' },
