@@ -64,7 +64,11 @@ export function scenarioPage(result: ScenarioResult): string {
     ${listSection('Controller log', logLines(result))}`);
 }
 
-const seconds = (value: number | null): string => value === null ? '-' : `${Number(value.toFixed(1))} s`;
+function seconds(value: number | null): string {
+  if (value === null) return '-';
+  return value > 0 && value < 0.1 ? '<0.1 s' : `${Number(value.toFixed(1))} s`;
+}
+
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 const logLines = ({ log }: ScenarioResult): string[] => log.map(({ at, message }) => `${at.toFixed(3)} s  ${message}`);
 

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { isOutageKey } from '../../cluster/objects/outages.ts';
+import { taintUnschedulable } from '../../actors/leader/node/lifecycle.ts';
 import { check } from '../scenario/file.ts';
 import { collectManifests } from '../scenario/manifests.ts';
 import { nodeGroup } from '../scenario/nodes.ts';
@@ -24,7 +25,7 @@ export function readNodeList(given: string): ScenarioInput['nodes'] {
     const { cpu, memory, pods = '110', ...resources } = status.allocatable;
     return {
       ...metadata, cpu, memory, resources, pods: Number(pods),
-      taints: spec.taints.filter(({ key }) => !isOutageKey(key)),
+      taints: spec.taints.filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable),
     };
   });
 }

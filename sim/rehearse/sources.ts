@@ -42,6 +42,8 @@ export function fromScenario(scenario: Scenario): Promise<Subject> {
   return withCluster(scenario, async (cluster) => {
     const startups = recordStartups(cluster);
     await prepareNodes(cluster);
+    // The first second of a cluster would count towards the start-up times.
+    await settle(cluster);
     await applyManifests(cluster, scenario.manifests);
     await settle(cluster);
     const inventory = await readInventory(cluster.client);

@@ -5,6 +5,7 @@ import { basename, dirname, extname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { limits } from '../../cluster/limits.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
+import { labelValueError } from '../../cluster/objects/names.ts';
 import type { YamlPath } from '../../cluster/objects/yaml.ts';
 import type { Timings } from '../../cluster/state/timings.ts';
 import { controllerError } from '../../sdk/controller.ts';
@@ -93,6 +94,7 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
   for (const [i, group] of file.nodes.entries()) {
     for (const { name } of expandNodes([group])) {
       if (names.has(name)) yield [['nodes', i, 'name'], `two nodes are named ${name}; give each group its own name`];
+      if (labelValueError(name) !== null) yield [['nodes', i, 'name'], `${name} is longer than 63 characters`];
       names.add(name);
     }
   }

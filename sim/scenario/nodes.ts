@@ -20,7 +20,7 @@ const extendedResource = labelKey
   .refine((name) => !['cpu', 'memory', 'pods'].includes(name), 'set this on the group itself, not under resources');
 
 export const nodeGroup = z.strictObject({
-  name: objectName.max(56).default('node').describe('With a count, the nodes are named NAME-1, NAME-2 and so on.'),
+  name: objectName.max(63).default('node').describe('With a count, the nodes are named NAME-1, NAME-2 and so on.'),
   count: z.int().min(1).max(scenarioLimits.groupNodesMax).optional(),
   cpu: quantity.prefault(4),
   memory: quantity.prefault('8Gi'),
