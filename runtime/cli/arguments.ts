@@ -55,7 +55,7 @@ export function tlsSans(text: string, before: readonly string[] = []): readonly 
 export function listenAddress(text: string): string {
   const host = hostOf(text);
   if (host === 'localhost' || isIP(host) !== 0) return text;
-  throw new WrongCall('It reads IP:PORT, as 0.0.0.0:7443.');
+  throw new WrongCall('Expected IP:PORT, such as 0.0.0.0:7443.');
 }
 
 /** Where somebody else listens. */

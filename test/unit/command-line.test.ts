@@ -17,7 +17,7 @@ test('a wrong call ends with 2, and one line says why', async () => {
     ['start --node-ip 999.1.1.1', /999\.1\.1\.1.* Expected an IPv4 address, or "auto"\.$/],
     ['start --api-host 127.0.0.1 machine-1', /'machine-1' is invalid\. Expected an IP address\.$/],
     ['start --listen foo', /'foo' is invalid\. Expected HOST:PORT/],
-    ['start --listen elsewhere:7443', /It reads IP:PORT/],
+    ['start --listen elsewhere:7443', /Expected IP:PORT/],
     ['start --listen 127.0.0.1:99999', /with a port from 1 to 65535/],
     ['start --api-port 99999', /Expected a number from 1 to 65535\.$/],
     ['start --api-port 1e3', /Expected a whole number\.$/],
