@@ -114,7 +114,9 @@ export function withGeneration<T extends KubeObject>(object: T, old: KubeObject,
   if (!resource.hasGeneration) return object;
   const before = old.metadata.deletionTimestamp, now = object.metadata.deletionTimestamp;
   const begins = now !== undefined && before === undefined;
-  if (!begins && sameJson(desired(object, resource), desired(old, resource))) return object;
+  const matches = (other: KubeObject): boolean => sameJson(desired(object, resource), desired(other, resource));
+  // A default that is newer than the stored object is no change.
+  if (!begins && (matches(old) || matches(resource.defaults(old)))) return object;
   return { ...object, metadata: { ...object.metadata, generation: (old.metadata.generation ?? 0) + 1 } };
 }
 
