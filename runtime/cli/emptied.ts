@@ -3,10 +3,19 @@
 
 import type { Settings } from '../settings.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
+import { removePodsOrFail } from './remove-pods.ts';
 
 /** What it held of the cluster that it left is of no use in any other, nor in that one. */
 export function emptied(dir: string, settings: Settings): Settings {
   eraseSecrets(dir);
-  if (settings.membership === 'left' || settings.membership === 'given-up') eraseIdentity(dir);
+  if (needsNewIdentity(settings)) eraseIdentity(dir);
   return { ...settings, membership: 'none' };
 }
+
+/** Like `emptied`, but first removes the pods that the new peer would not recognise. */
+export async function prepareToRejoin(dir: string, settings: Settings, log: (line: string) => void): Promise<Settings> {
+  if (needsNewIdentity(settings)) await removePodsOrFail(dir, log);
+  return emptied(dir, settings);
+}
+
+const needsNewIdentity = ({ membership }: Settings): boolean => membership === 'left' || membership === 'given-up';

@@ -54,3 +54,10 @@ export async function removeTableOf(dir: string): Promise<void> {
 export async function releaseTrafficOf(dir: string): Promise<void> {
   if (existsSync(join(dir, 'identity.key'))) await releaseHostTraffic(tableName(await createNetworkIdentity(dir)));
 }
+
+/** For callers that go on to erase the peer's identity, by which its containers are found. */
+export async function removePodsOrFail(dir: string, log: (line: string) => void): Promise<void> {
+  if (!await removePods(dir, log)) {
+    throw new Error('some pods could not be removed; check that the container runtime is running, and try again');
+  }
+}

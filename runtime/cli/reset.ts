@@ -13,7 +13,7 @@ import { abandonedContainers } from './abandoned.ts';
 import { agreed } from './ask.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { runningPeer } from './pid.ts';
-import { removePods } from './remove-pods.ts';
+import { removePodsOrFail } from './remove-pods.ts';
 
 export interface ResetFlags {
   readonly dir: string;
@@ -43,9 +43,7 @@ export async function reset(flags: ResetFlags): Promise<void> {
 
 /** Deletes only what a peer creates: the directory may hold other files. */
 async function removePeer(dir: string, deleteVolumes: boolean): Promise<void> {
-  if (!await removePods(dir, console.log)) {
-    throw new Error('some pods could not be removed; check that the container runtime is running, and try again');
-  }
+  await removePodsOrFail(dir, console.log);
   const volumes = join(dir, 'volumes');
   for (const path of [join(dir, 'runtime'), join(dir, 'pods'), ...deleteVolumes ? [volumes] : []]) {
     const [mounted] = await mountsWithin(path);

@@ -15,7 +15,7 @@ import { defaultSettings, readSettings } from '../settings.ts';
 import type { AuditSettings, RuntimeChoice, Settings } from '../settings.ts';
 import { reportAbandoned } from './abandoned.ts';
 import { WrongCall } from './arguments.ts';
-import { emptied } from './emptied.ts';
+import { prepareToRejoin } from './emptied.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { isOwnAddress, mustBeFree } from './free-port.ts';
 import { policySetting } from '../scheduling-policy.ts';
@@ -71,9 +71,8 @@ export async function join(address: string, given: StartFlags & { readonly token
   if (membership === 'none' || membership === 'member') return run(flags, settings);
   if (membership === 'given-up') {
     console.log(`${settings.name}: ${givenUpReason}; erasing its old state to join as a new member`);
-    await removePods(flags.dir, console.log);
   }
-  return run(flags, emptied(flags.dir, { ...settings, membership }));
+  return run(flags, await prepareToRejoin(flags.dir, { ...settings, membership }, console.log));
 }
 
 /** Defaults, then what the directory keeps, then flags. */

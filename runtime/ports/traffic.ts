@@ -10,6 +10,7 @@ import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import type { EngineReach } from './docker/reach.ts';
+import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from './podnetwork/command.ts';
 import { readRoutes } from './podnetwork/host.ts';
 import { openLeases } from './podnetwork/leases.ts';
@@ -53,6 +54,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
   const gatewayListeners: ((ip: string) => void)[] = [];
   const onGateway = (ip: string): void => gatewayListeners.forEach((listener) => listener(ip));
   const names = kernelNames(tableName(owner));
+  const unmark = markRunning(names.table);
   const kernel = limitation === null ? new Kernel({ names, onLoopback, onGateway, log, warn }) : null;
   const dial = kernel === null && engine?.routable === false ? engine.dial : undefined;
   const relayAddress = kernel === null || onLoopback ? hostIP : '127.0.0.1';
@@ -107,6 +109,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       given = null;
       serveHealthChecks([]);
       await Promise.all([proxy.close(), kernel?.close()]);
+      unmark();
     },
   };
 }

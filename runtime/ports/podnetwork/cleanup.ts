@@ -26,6 +26,7 @@ export async function releaseHostTraffic(table: string): Promise<void> {
 
 /** Shows other peers in this network namespace that the table's owner runs. Returns a function that undoes it. */
 export function markRunning(table: string): () => void {
+  if (process.platform !== 'linux') return () => undefined;
   const server = createServer((socket) => socket.destroy()).on('error', () => undefined);
   server.listen(`\0${table}`).unref();
   return () => void server.close();

@@ -12,7 +12,7 @@ import { openTable } from '../nftables/table.ts';
 import type { Table } from '../nftables/table.ts';
 import { ensureBridge } from '../podnetwork/bridge.ts';
 import type { Bridge } from '../podnetwork/bridge.ts';
-import { markRunning, releaseHostTraffic, removeAbandoned } from '../podnetwork/cleanup.ts';
+import { releaseHostTraffic, removeAbandoned } from '../podnetwork/cleanup.ts';
 import { allowForwarding, enableSysctl } from '../podnetwork/forwarding.ts';
 import { readLinks, readRoutes } from '../podnetwork/host.ts';
 import type { KernelNames } from '../podnetwork/names.ts';
@@ -45,7 +45,6 @@ export class Kernel {
   readonly #table: Table;
   readonly #passes = new EventEmitter().setMaxListeners(0);
   readonly #timer: NodeJS.Timeout;
-  readonly #unmark: () => void;
   /** Why a step last failed, by step. */
   readonly #failures = new Map<string, string>();
   #wanted: Wanted | null = null;
@@ -63,7 +62,6 @@ export class Kernel {
     const { table } = options.names;
     this.#options = options;
     this.#table = openTable(table);
-    this.#unmark = markRunning(table);
     if (!options.onLoopback) this.#last = this.#step('clean up', () => removeAbandoned(table, options.log));
     this.#timer = setInterval(() => {
       this.#checkDue = true;
@@ -109,7 +107,6 @@ export class Kernel {
     clearInterval(this.#timer);
     await this.#last;
     if (this.#options.onLoopback) await releaseHostTraffic(this.#options.names.table);
-    this.#unmark();
   }
 
   #schedule(): void {
