@@ -86,10 +86,16 @@ export function createAsking(core: Core, hooks: AskingHooks): Asking {
 /** What a member says to a peer that asks; nothing if it doesn't know better. */
 export function answersTo(core: Core, members: readonly LogMember[], from: PeerId,
   message: Extract<JoinMessage, { type: 'ask' }>): JoinMessage[] {
-  if (members.some(({ id }) => id === from)) return [{ type: 'refused', reason: 'a member', retry: true }];
-  if (members.length === 0) return [];
-  const epoch = epochOf(core.state.term), answers: JoinMessage[] = [];
-  if (epoch > 0) answers.push({ type: 'recovered', epoch });
-  if (core.state.revision > revision(message.revision)) answers.push({ type: 'stranger' });
-  return answers;
+  const answer = answerTo(core, members, from, message), epoch = epochOf(core.state.term);
+  const answers = answer === null ? [] : [answer];
+  const wasLeftOut = epoch > 0 && members.length > 0 && answer?.type !== 'refused';
+  return wasLeftOut ? [{ type: 'recovered', epoch }, ...answers] : answers;
+}
+
+/** Whether the peer that asks is a member; null if it may know better. */
+export function answerTo(core: Core, members: readonly LogMember[], from: PeerId,
+  message: Extract<JoinMessage, { type: 'ask' }>): JoinMessage | null {
+  if (members.some(({ id }) => id === from)) return { type: 'refused', reason: 'a member', retry: true };
+  const newer = members.length > 0 && core.state.revision > revision(message.revision);
+  return newer ? { type: 'stranger' } : null;
 }

@@ -22,6 +22,7 @@ import { transcripts } from '../transcript.ts';
 import { commands } from './leader-commands.ts';
 import { addNode, create, createWorld, endPod, kubelet, patch, remove } from './leader-world.ts';
 import type { World } from './leader-world.ts';
+import { filters } from '../../actors/leader/scheduler/filters.ts';
 
 transcripts(test, new URL('../data/scheduler', import.meta.url).pathname, () => commands());
 
@@ -182,6 +183,11 @@ test('scores are integers from 0 to 100', () => {
   if (pod === undefined) throw new Error('no pod');
   const view = viewOf(world.state);
   const rated = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), view.ordered, view)]);
+  // Programs written for release 0.1.0 pass no view.
+  const withoutView = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), view.ordered)]);
+  assert.equal(withoutView, rated.map(([name, ...rates]) => [name, ...view.ordered.map((_, i) => rates[i] ?? 0)]));
+  const reasons = (node) => filters.flatMap(({ explain }) => explain(candidateOf(pod), node));
+  assert.equal([true, false].map((ready) => reasons({ ...view.ordered[0], ready })), [[], ['node(s) were not ready']]);
   assert.equal(rated, [
     ['LeastAllocated', 87, 74],
     ['BalancedAllocation', 87, 75],

@@ -113,12 +113,15 @@ export function containerNamed(pod: Pod, name: string): Container {
   return container;
 }
 
+export const isEphemeral = (pod: Pod, container: string): boolean =>
+  ephemeralContainersOf(pod).some(({ name }) => name === container);
+
 export type Role = 'init' | 'sidecar' | 'app' | 'ephemeral';
 
 export function roleOf(pod: Pod, name: string): Role {
   const init = initContainersOf(pod).find((each) => each.name === name);
   if (init !== undefined) return init.restartPolicy === 'Always' ? 'sidecar' : 'init';
-  return ephemeralContainersOf(pod).some((each) => each.name === name) ? 'ephemeral' : 'app';
+  return isEphemeral(pod, name) ? 'ephemeral' : 'app';
 }
 
 const lists = {

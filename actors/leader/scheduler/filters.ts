@@ -14,6 +14,10 @@ import { podAffinityFilter, podAntiAffinityFilter } from './pod-affinity.ts';
 import { topologySpreadFilter } from './topology-spread.ts';
 import { isPortTaken, isReadyNode } from './view.ts';
 import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.ts';
+import { standaloneFilter } from './standalone.ts';
+import type { StandaloneFilter } from './standalone.ts';
+
+export type { Filter };
 
 const onNodeUpdate = (helps: (node: Node, before: Node) => boolean) => (event: ClusterEvent): boolean =>
   event.type === 'nodeUpdated' && helps(event.node, event.before);
@@ -102,7 +106,7 @@ const nodeResourcesFit: Filter = {
 
 const lacks = (asked: number, taken: number, there: number): boolean => asked > 0 && taken + asked > there;
 
-export const filters: readonly Filter[] = [
+export const filters: readonly StandaloneFilter[] = [
   nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,
   nodePorts, nodeResourcesFit,
   volumeRestrictionsFilter,
@@ -110,4 +114,4 @@ export const filters: readonly Filter[] = [
   topologySpreadFilter,
   podAffinityFilter,
   podAntiAffinityFilter,
-];
+].map(standaloneFilter);

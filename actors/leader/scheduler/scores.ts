@@ -8,6 +8,10 @@ import { nodeAffinityScore } from './node-affinity.ts';
 import type { Score } from './plugin.ts';
 import { podAffinityScore } from './pod-affinity.ts';
 import { topologySpreadScore } from './topology-spread.ts';
+import { standaloneScore } from './standalone.ts';
+import type { StandaloneScore } from './standalone.ts';
+
+export type { Score };
 
 /** Rather where more stays free. */
 const leastAllocated: Score = {
@@ -63,9 +67,9 @@ function fewest(counts: readonly number[]): readonly number[] {
   return counts.map((n) => (most === 0 ? 100 : Math.floor(((most - n) * 100) / most)));
 }
 
-export const scores: readonly Score[] = [
+export const scores: readonly StandaloneScore[] = [
   leastAllocated, balancedAllocation, taintToleration, spread,
   nodeAffinityScore,
   podAffinityScore,
   topologySpreadScore,
-];
+].map(standaloneScore);
