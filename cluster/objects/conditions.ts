@@ -3,7 +3,7 @@
 // Source: Kubernetes, pkg/api/v1/pod (UpdatePodCondition).
 
 import { rfc3339 } from './time.ts';
-import type { Condition, Pod } from './types.ts';
+import type { Condition, Node, Pod } from './types.ts';
 
 export function conditionOf(
   conditions: readonly Condition[] | undefined, type: string,
@@ -39,3 +39,5 @@ export function disrupted(pod: Pod, reason: string, message: string, nowWallMs: 
   const conditions = withCondition(pod.status?.conditions, next, rfc3339(nowWallMs));
   return conditions === pod.status?.conditions ? pod : { ...pod, status: { ...pod.status, conditions } };
 }
+
+export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';

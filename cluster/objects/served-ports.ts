@@ -1,10 +1,10 @@
 // The ports that a running pod declares: those of its containers and its sidecars.
 
 import type { Container, Pod } from './types.ts';
+import { sidecarsOf } from './pod-containers.ts';
 
-export function servedPorts({ spec }: Pod): NonNullable<Container['ports']> {
-  const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
-  return [...spec.containers, ...sidecars].flatMap(({ ports = [] }) => ports);
+export function servedPorts(pod: Pod): NonNullable<Container['ports']> {
+  return [...pod.spec.containers, ...sidecarsOf(pod)].flatMap(({ ports = [] }) => ports);
 }
 
 export function namedPort(pod: Pod, name: string, protocol: string): number | null {

@@ -1,6 +1,6 @@
 // Chooses the nameservers for this node's pods: their own peer, and a standby for the time when that restarts.
 
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -26,14 +26,12 @@ export function withStandby(own: string, nodes: readonly Node[]): readonly strin
   const at = nodes.findIndex((node) => serverOf(node) === own);
   if (at < 0) return [own];
   const others = [...nodes.slice(at + 1), ...nodes.slice(0, at)];
-  for (const node of [...others.filter(isReady), ...others]) {
+  for (const node of [...others.filter(isReadyNode), ...others]) {
     const standby = serverOf(node);
     if (standby !== null) return [own, standby];
   }
   return [own];
 }
-
-const isReady = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
 
 function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);

@@ -5,9 +5,10 @@
 
 import { assert } from '../../../cluster/assert.ts';
 import type { ContainerFact, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
-import type {
-  ConfigMap, Container, ContainerStatus, EphemeralContainer, Pod, Secret, Service,
-} from '../../../cluster/objects/types.ts';
+import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
+import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
+
+export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
 
 export interface Time { readonly nowMs: number; readonly wallMs: number }
 
@@ -82,17 +83,6 @@ export interface Lookup {
   /** Sorted by name. */
   services(namespace: string): readonly Service[];
 }
-
-export const initContainersOf = (pod: Pod): readonly Container[] => pod.spec.initContainers ?? [];
-
-export const ephemeralContainersOf = (pod: Pod): readonly EphemeralContainer[] =>
-  pod.spec.ephemeralContainers ?? [];
-
-export const sidecarsOf = (pod: Pod): readonly Container[] =>
-  initContainersOf(pod).filter(({ restartPolicy }) => restartPolicy === 'Always');
-
-export const containersOf = (pod: Pod): readonly Container[] =>
-  [...initContainersOf(pod), ...pod.spec.containers, ...ephemeralContainersOf(pod)];
 
 /** The newest attempt of a container, whether or not the runtime still has it. */
 export function newest(context: PodContext, name: string): KnownContainer | null {

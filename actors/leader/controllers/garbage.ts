@@ -20,6 +20,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { hasFinalizer } from '../../../cluster/objects/finalizers.ts';
 
 export const garbageController: ControllerDefinition = {
   name: 'garbage',
@@ -30,9 +31,6 @@ export const garbageController: ControllerDefinition = {
 };
 
 const isMarked = (object: KubeObject): boolean => object.metadata.deletionTimestamp !== undefined;
-
-const hasFinalizer = (object: KubeObject, name: string): boolean =>
-  object.metadata.finalizers?.includes(name) ?? false;
 
 /** In the foreground: it stays until its dependents are gone. */
 const waits = (object: KubeObject): boolean => isMarked(object) && hasFinalizer(object, foregroundFinalizer);

@@ -12,10 +12,11 @@ import { content } from './plugin.ts';
 import type { ClusterEvent, Filter } from './plugin.ts';
 import { podAffinityFilter, podAntiAffinityFilter } from './pod-affinity.ts';
 import { topologySpreadFilter } from './topology-spread.ts';
-import { isPortTaken, isReadyNode } from './view.ts';
+import { isPortTaken } from './view.ts';
 import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.ts';
 import { standaloneFilter } from './standalone.ts';
 import type { StandaloneFilter } from './standalone.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 
 export type { Filter };
 

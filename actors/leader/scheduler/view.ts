@@ -5,7 +5,7 @@
 // were assumed: bound by a command that is still under way. What always holds: without assumed pods the
 // view equals one that is made of the state alone; a pod is counted on one node at most.
 
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { cpuMilli, memoryBytes, quantityValue } from '../../../cluster/objects/quantity.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
@@ -168,8 +168,6 @@ function seeNode(view: ClusterView, node: Node): void {
 
 export const sameTopology = (a: Node, b: Node): boolean =>
   sameLabels(a, b) && sameContent(a.spec?.taints ?? [], b.spec?.taints ?? []);
-
-export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
 
 function factsOf(node: Node): Pick<NodeView, 'node' | 'labels' | 'ready' | 'taints' | 'softTaints' | 'allocatable'> {
   const taints = node.spec?.taints ?? [];

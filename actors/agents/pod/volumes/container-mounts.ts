@@ -7,9 +7,9 @@ import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts
 import type { SubPathCall } from '../../../../cluster/ports/volumes.ts';
 import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
-import { allContainers } from '../../../../cluster/api/resources/volume-types/mounts.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { etcPaths } from './wanted.ts';
+import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
 
 export interface MountPlan {
   readonly mounts: readonly ContainerMount[];
@@ -20,7 +20,7 @@ export interface MountPlan {
 interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
 
 export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus): MountPlan | Unavailable {
-  const declared = allContainers(pod).find(({ name }) => name === spec.name)?.volumeMounts ?? [];
+  const declared = containersOf(pod).find(({ name }) => name === spec.name)?.volumeMounts ?? [];
   const mounts: ContainerMount[] = [];
   const subPaths: SubPathMount[] = [];
   for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status)].entries()) {

@@ -8,8 +8,8 @@ import type { NodeDns } from '../../../../cluster/ports/dns.ts';
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { podHostsFile, podResolvConf } from '../../dns/pod-files.ts';
 import { planVolume } from '../../../../cluster/api/resources/volume-types/list.ts';
-import { allContainers } from '../../../../cluster/api/resources/volume-types/mounts.ts';
 import type { Unavailable, VolumeContext } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
+import { containersOf } from '../../../../cluster/objects/pod-containers.ts';
 
 export interface Wanted {
   /** A volume's name, or the path of a file in /etc. */
@@ -24,7 +24,7 @@ export const etcPaths = ['/etc/hosts', '/etc/resolv.conf'] as const;
 
 export function mountedVolumes(pod: Pod): readonly Volume[] {
   if (pod.spec.volumes === undefined) return [];
-  const names = new Set(allContainers(pod).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)));
+  const names = new Set(containersOf(pod).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)));
   return pod.spec.volumes.filter(({ name }) => names.has(name));
 }
 

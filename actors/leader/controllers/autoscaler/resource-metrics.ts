@@ -9,6 +9,7 @@ import { parseTime } from '../../../../cluster/objects/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { recommendFromPods, sum } from './replicas.ts';
 import type { PodSample, Recommendation, Workload } from './replicas.ts';
+import { sidecarsOf } from '../../../../cluster/objects/pod-containers.ts';
 
 export function recommendFromResource(
   workload: Workload, source: MetricSource, found: UsageFound, nowWallMs: number,
@@ -18,8 +19,7 @@ export function recommendFromResource(
   const isCounted = (one: { readonly name: string }): boolean => container === undefined || one.name === container;
   const samples: PodSample[] = [];
   for (const pod of workload.pods) {
-    const sidecars = (pod.spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
-    const containers = [...pod.spec.containers, ...sidecars].filter(isCounted);
+    const containers = [...pod.spec.containers, ...sidecarsOf(pod)].filter(isCounted);
     const request = sum(containers.map((one) => quantityMilli(one.resources?.requests?.[name] ?? '0') ?? 0));
     const lacking = request === 0 ? containers[0] : containers.find((one) => !one.resources?.requests?.[name]);
     if (target.averageValue === undefined && lacking !== undefined) {

@@ -4,7 +4,7 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
-import { conditionOf, withCondition } from '../../../../cluster/objects/conditions.ts';
+import { conditionOf, isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
 import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network-config.ts';
 import { internalAddress, owningPeer } from '../../../../cluster/objects/node-network.ts';
@@ -113,7 +113,7 @@ function assign(state: State, service: Service, nodes: readonly Node[], holders:
 
 function nodeAddresses(state: State, service: Service, all: readonly Node[]): readonly string[] {
   let nodes = all.filter((node) => owningPeer(node) !== null && node.metadata.labels?.[excludeLabel] === undefined
-    && conditionOf(node.status?.conditions, 'Ready')?.status === 'True');
+    && isReadyNode(node));
   if (service.spec.externalTrafficPolicy === 'Local') {
     const endpoints = slicesOfService(state, service).flatMap((slice) => slice.endpoints ?? []);
     const ready = endpoints.filter(({ conditions }) => conditions?.ready !== false);

@@ -10,8 +10,8 @@ import { invalid, required } from '../validate.ts';
 import type { Errors, Loose } from '../validate.ts';
 import { filesPlan, validateDefaultMode, validateFile, withDefaultMode } from './files.ts';
 import type { Files, ProjectedFile } from './files.ts';
-import { allContainers } from './mounts.ts';
 import type { Unavailable, VolumeContext, VolumeType } from './volume-type.ts';
+import { containersOf } from '../../../objects/pod-containers.ts';
 
 export const downwardAPI: VolumeType<VolumeSources['downwardAPI']> = {
   defaults: (source) => defaultDownward(withDefaultMode(source)),
@@ -66,7 +66,7 @@ export function downwardFiles({ items = [] }: DownwardProjection, context: Volum
 
 function valueOf({ fieldRef, resourceFieldRef }: DownwardFile, { pod, node }: VolumeContext): string | Unavailable {
   if (resourceFieldRef === undefined) return metadataValue(fieldRef?.fieldPath ?? '', pod.metadata);
-  const container = allContainers(pod).find(({ name }) => name === resourceFieldRef.containerName);
+  const container = containersOf(pod).find(({ name }) => name === resourceFieldRef.containerName);
   if (container === undefined) return { error: `container ${resourceFieldRef.containerName} not found` };
   return resourceValue(resourceFieldRef, container, node.capacity);
 }

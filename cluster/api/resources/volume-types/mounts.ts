@@ -1,19 +1,17 @@
 // How a pod's containers mount a volume, as far as that affects setting it up.
 
-import type { Container, Pod } from '../../../objects/types.ts';
+import type { Pod } from '../../../objects/types.ts';
 import { mountTarget } from '../../../objects/volumes.ts';
-
-export const allContainers = ({ spec }: Pod): readonly Container[] =>
-  [...spec.initContainers ?? [], ...spec.containers, ...spec.ephemeralContainers ?? []];
+import { containersOf } from '../../../objects/pod-containers.ts';
 
 export function propagatesMounts(pod: Pod, volume: string): boolean {
-  return allContainers(pod).flatMap(({ volumeMounts = [] }) => volumeMounts)
+  return containersOf(pod).flatMap(({ volumeMounts = [] }) => volumeMounts)
     .some(({ name, mountPropagation = 'None' }) => name === volume && mountPropagation !== 'None');
 }
 
 /** The paths inside the volume at which a container mounts another whole volume. */
 export function nestedMountPoints(pod: Pod, volume: string): readonly string[] {
-  return allContainers(pod).flatMap(({ volumeMounts = [] }) => {
+  return containersOf(pod).flatMap(({ volumeMounts = [] }) => {
     const whole = volumeMounts.filter(({ subPath, subPathExpr }) => !subPath && !subPathExpr);
     const targets = whole.map(({ mountPath }) => mountTarget(mountPath));
     return whole.filter(({ name }) => name === volume).flatMap(({ mountPath }) => {
