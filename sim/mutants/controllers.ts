@@ -27,8 +27,8 @@ const controllers: readonly Mutant[] = [
         find: '        ownerReferences: [ownerReference(deployment)],', replace: '',
       },
       {
-        file: 'actors/leader/controllers/deployment/controller.ts', find: '  const revision = maxRevision(all) + 1n;\n',
-        replace: '  const revision = maxRevision(all) + 1n, uid = context.newUid();\n'
+        file: 'actors/leader/controllers/deployment/controller.ts', find: '  const revision = exactMaxRevision(all) + 1n;\n',
+        replace: '  const revision = exactMaxRevision(all) + 1n, uid = context.newUid();\n'
           + '  context.made.add(uid);\n',
       },
       {

@@ -31,7 +31,9 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
     const timer = deps.clock.setTimeout(() => reply(result), delayMs);
     return () => deps.clock.clearTimeout(timer);
   };
-  if (handler.sleep !== undefined) return replyAfter(handler.sleep.seconds * 1000, { outcome: 'success', message: '' });
+  if (handler.sleep !== undefined) {
+    return replyAfter((handler.sleep.seconds ?? 0) * 1000, { outcome: 'success', message: '' });
+  }
 
   const sandbox = currentSandbox(deps.facts)?.fact;
   // A dead sandbox's address may belong to another pod by now.
@@ -48,6 +50,8 @@ function actionOf(
   { exec, httpGet, tcpSocket, grpc }: Handler, container: Container, podIP: string, isHook: boolean,
 ): ProbeAction | { readonly error: string } {
   if (exec !== undefined) {
+    // Release 0.1.0 stored empty hooks.
+    if (!exec.command?.length) return { error: 'exec has no command' };
     return { type: 'exec', command: isHook ? exec.command : expandLiterals(exec.command, container) };
   }
   if (isHook && httpGet === undefined) return { error: 'a hook must use exec, httpGet or sleep' };

@@ -25,7 +25,7 @@ import { validateLabelSelector, workloadScale } from './workload.ts';
 // ── what both have ───────────────────────────────────────────────────────────────────────────────────────
 
 /** The selector, and the template that it must match. `owner`: the kind, as Kubernetes names it. */
-const pods = (owner: string): Rule => (errors, object) => {
+const pods = (owner: string): Rule => (errors, object, old) => {
   const wanted = at(object, 'spec.selector') as LabelSelector | undefined;
   const template = templateAt(object, 'spec.template');
   if (wanted === undefined) required(errors, 'spec.selector');
@@ -41,12 +41,14 @@ const pods = (owner: string): Rule => (errors, object) => {
       invalid(errors, 'spec.template.metadata.labels', own, '`selector` does not match template `labels`');
     }
   }
-  validatePodTemplate(errors, withClaimVolumes(template, object), 'spec.template', owner);
+  validatePodTemplate(errors, withClaimVolumes(template, object, old !== null), 'spec.template', owner);
 };
 
 /** Containers may mount a StatefulSet's claim templates, which replace volumes of the same name. */
-function withClaimVolumes(template: Template, object: KubeObject): Template {
-  const names = listAt(object, 'spec.volumeClaimTemplates').map((claim) => textAt(claim, 'metadata.name'));
+function withClaimVolumes(template: Template, object: KubeObject, isUpdate: boolean): Template {
+  const given = listAt(object, 'spec.volumeClaimTemplates').map((claim) => textAt(claim, 'metadata.name'));
+  // Release 0.1.0 stored claim templates unchecked. They are immutable, so a bad name must not block every update.
+  const names = isUpdate ? [...new Set(given)].filter((name) => label(name).length === 0) : given;
   if (names.length === 0) return template;
   const own = listAt(template, 'spec.volumes').filter((volume) => !names.includes(textAt(volume, 'name')));
   const claimed = names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
@@ -76,7 +78,7 @@ export const statefulSet: Resource = served({
     atLeast('spec.revisionHistoryLimit', 0), pods('StatefulSet'),
     ...counts('replicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas',
       'observedGeneration', 'collisionCount'),
-    each('spec.updateStrategy.rollingUpdate?.maxUnavailable?', validateMaxUnavailable),
+    validateMaxUnavailable,
     // The names become the host name and subdomain of the pods.
     onCreate(shaped('metadata.name', label), shaped('spec.serviceName', label)),
     onCreate(each('spec.volumeClaimTemplates[].spec', validateClaim)),
@@ -134,7 +136,10 @@ function statefulStrategy(errors: Errors, one: KubeObject): void {
   }
 }
 
-function validateMaxUnavailable(errors: Errors, amount: unknown, path: string): void {
+function validateMaxUnavailable(errors: Errors, one: KubeObject, old: KubeObject | null): void {
+  const path = 'spec.updateStrategy.rollingUpdate.maxUnavailable', amount = at(one, path);
+  // Release 0.1.0 stored any value.
+  if (amount === undefined || amount === at(old, path)) return;
   if (validateAmountOrPercent(errors, path, amount, 100) && Number.parseInt(String(amount), 10) === 0) {
     invalid(errors, path, amount, 'cannot be 0');
   }

@@ -237,7 +237,10 @@ export function replaceObject(
   const denied = escalation(writer, object, old) ?? signerProblem(writer, object, old);
   if (denied !== null) return denied;
   const causes = causesOf(object, old, resource, subresource);
-  if (causes.length > 0) return invalid(resource, name, causes);
+  // A default that is newer than the stored object doesn't count as changing an immutable field.
+  if (causes.length > 0 && causesOf(object, resource.defaults(old), resource, subresource).length > 0) {
+    return invalid(resource, name, causes);
+  }
   const refused = validate(admitted.write);
   if (refused !== null) return refused;
   const told = [...warnings, ...subresource === '' ? objectWarnings(object, old) : [], ...admitted.write.warnings];

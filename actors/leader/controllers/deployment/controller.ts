@@ -24,8 +24,8 @@ import {
 } from './status.ts';
 import type { DeploymentStatus } from './status.ts';
 import {
-  byAge, desiredAnnotation, findNewSet, hashLabel, maxAnnotation, maxRevision, newSetAnnotations,
-  revisionAnnotation, revisionOf, setsToForget, templateHash, withHash,
+  byAge, desiredAnnotation, findNewSet, hashLabel, maxAnnotation, exactMaxRevision, newSetAnnotations,
+  revisionAnnotation, exactRevisionOf, setsToForget, templateHash, withHash,
 } from './history.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import {
@@ -260,7 +260,7 @@ function createNewSet(state: State, rollout: Rollout, context: ReconcileContext)
     const next = { ...deployment, status: { ...deployment.status, collisionCount } };
     return { steps: [{ ops: [updateOp(resources.deployments, deployment, next)] }] };
   }
-  const revision = maxRevision(all) + 1n;
+  const revision = exactMaxRevision(all) + 1n;
   const replicas = newSetReplicas(deployment, all, 0);
   const { matchLabels, matchExpressions } = deployment.spec.selector;
   const set: ReplicaSet = newborn(
@@ -324,7 +324,7 @@ function numberNewSet(
 ): Reconciliation | null {
   const { deployment, oldSets } = rollout;
   const ops: Op[] = [];
-  const annotations = newSetAnnotations(deployment, newSet.metadata.annotations, maxRevision(oldSets) + 1n);
+  const annotations = newSetAnnotations(deployment, newSet.metadata.annotations, exactMaxRevision(oldSets) + 1n);
   const minReadySeconds = deployment.spec.minReadySeconds ?? 0;
   const respecced = (newSet.spec.minReadySeconds ?? 0) !== minReadySeconds;
   const metadata = {
@@ -358,7 +358,7 @@ function numberNewSet(
           context.nowWallMs,
         ),
       };
-  const next = revised(deployment, revisionOf({ metadata }), status);
+  const next = revised(deployment, exactRevisionOf({ metadata }), status);
   if (next !== null) ops.push(updateOp(resources.deployments, deployment, next));
   return ops.length === 0 ? null : { steps: [{ ops }] };
 }
@@ -370,7 +370,7 @@ function revised(
   status: DeploymentStatus | undefined,
 ): Deployment | null {
   const annotations = { ...deployment.metadata.annotations, [revisionAnnotation]: String(revision) };
-  if (revisionOf(deployment) === revision && status === deployment.status) return null;
+  if (exactRevisionOf(deployment) === revision && status === deployment.status) return null;
   return {
     ...deployment,
     metadata: { ...deployment.metadata, annotations },

@@ -62,18 +62,22 @@ export function findNewSet(deployment: Deployment, sets: readonly ReplicaSet[]):
 /** Revisions are 64-bit integers, which a number can't hold. */
 const parseRevision = (text = ''): bigint => /^[0-9]{1,19}$/.test(text) ? BigInt(text) : 0n;
 
-export function revisionOf(object: { readonly metadata: ObjectMeta }): bigint {
+export function exactRevisionOf(object: { readonly metadata: ObjectMeta }): bigint {
   return parseRevision(object.metadata.annotations?.[revisionAnnotation]);
 }
 
-export function maxRevision(sets: readonly ReplicaSet[]): bigint {
+export function exactMaxRevision(sets: readonly ReplicaSet[]): bigint {
   // Like Kubernetes, ignore what doesn't fit into 64 bits.
-  return sets.map(revisionOf).reduce((most, one) => one > most && one < 2n ** 63n ? one : most, 0n);
+  return sets.map(exactRevisionOf).reduce((most, one) => one > most && one < 2n ** 63n ? one : most, 0n);
 }
+
+// For programs written against release 0.1.0, which expect numbers.
+export const revisionOf = (object: { readonly metadata: ObjectMeta }): number => Number(exactRevisionOf(object));
+export const maxRevision = (sets: readonly ReplicaSet[]): number => Number(exactMaxRevision(sets));
 
 /** The annotations of the ReplicaSet that is the newest revision from now on. */
 export function newSetAnnotations(
-  deployment: Deployment, known: Readonly<Record<string, string>> | undefined, revision: bigint,
+  deployment: Deployment, known: Readonly<Record<string, string>> | undefined, revision: bigint | number,
 ): Readonly<Record<string, string>> {
   const out: Record<string, string> = { ...known };
   for (const [key, value] of Object.entries(deployment.metadata.annotations ?? {})) {
@@ -104,7 +108,7 @@ export function setsToForget(deployment: Deployment, oldSets: readonly ReplicaSe
   const surplus = alive.length - limit;
   if (surplus <= 0) return [];
   return [...byAge(alive)]
-    .sort((a, b) => Number(revisionOf(a) - revisionOf(b)))
+    .sort((a, b) => Number(exactRevisionOf(a) - exactRevisionOf(b)))
     .slice(0, surplus)
     .filter((set) => (set.status?.replicas ?? 0) === 0 && (set.spec.replicas ?? 1) === 0
       && (set.metadata.generation ?? 0) <= (set.status?.observedGeneration ?? 0));
