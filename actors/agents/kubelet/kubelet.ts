@@ -112,7 +112,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       postponed = isStale();
       const found = [...podsOnNode(services.state(), nodeName)].sort(byAge)
         .filter(({ metadata: { uid } }) => !pods.has(uid) && !waiting.has(uid))
-        .filter((pod) => !postponed || mayResume(pod, containers));
+        .filter((pod) => !postponed || mayResume(pod, sandboxes, containers));
       for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }

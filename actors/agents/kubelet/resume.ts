@@ -1,14 +1,18 @@
 // Decides which pods a peer may run from its stored state, before a leader has confirmed that state.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { ContainerFact } from '../../../cluster/ports.ts';
+import type { ContainerFact, SandboxFact } from '../../../cluster/ports.ts';
 
 /**
- * A pod with no container left on the node may have finished, or been deleted, after the state was stored. Starting
- * it again is harmless for a replica, but would repeat a Job's work or duplicate a StatefulSet's identity.
+ * A pod with nothing left on the node may have been deleted, and reported as stopped, after the state was stored.
+ * One with only a sandbox left may have finished.
+ * Starting that again is harmless for a replica, but would repeat a Job's work or duplicate a StatefulSet's identity.
  */
-export function mayResume({ metadata, spec }: Pod, containers: readonly ContainerFact[]): boolean {
+export function mayResume(
+  { metadata, spec }: Pod, sandboxes: readonly SandboxFact[], containers: readonly ContainerFact[],
+): boolean {
   if (containers.some(({ pod }) => pod.uid === metadata.uid)) return true;
+  if (!sandboxes.some(({ pod }) => pod.uid === metadata.uid)) return false;
   const hasIdentity = metadata.ownerReferences?.some(({ kind }) => kind === 'StatefulSet') ?? false;
   return (spec.restartPolicy ?? 'Always') === 'Always' && !hasIdentity;
 }
