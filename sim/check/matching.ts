@@ -36,8 +36,8 @@ export function createMatchingOracle(
 ): MatchingOracle {
   const promised = new Map<PeerId, Promised>();
   const leading = new Map<PeerId, Leading>();
-  /** Peers that have lost entries. An answer from before the loss may still reach the leader after it. */
-  const forgetful = new Set<PeerId>();
+  /** `term/peer`: the peer lost entries under that term's leader, which may still get an answer from before. */
+  const forgetful = new Set<string>();
 
   /** Who leads in a term was elected in it: by its own vote too, which is on its disk by then. */
   function checkTerm(peer: PeerId, term: number): void {
@@ -77,7 +77,7 @@ export function createMatchingOracle(
     heard(peer, from, frame) {
       const [type, term, ok, , index = 0] = logNumbers(frame);
       const known = leading.get(peer);
-      if (type === logTypes['append-reply'] && ok !== 1 && forgetful.has(from) && known?.match.has(from)) {
+      if (type === logTypes['append-reply'] && ok !== 1 && forgetful.has(`${term}/${from}`) && known?.match.has(from)) {
         known.match.set(from, 0);
       }
       if (type !== logTypes['append-reply'] || ok !== 1 || known === undefined || known.term !== term) return;
@@ -123,7 +123,7 @@ export function createMatchingOracle(
       leading.set(peer, { term, match });
     },
     wiped(peer) {
-      forgetful.add(peer);
+      for (const { term } of leading.values()) forgetful.add(`${term}/${peer}`);
       promised.delete(peer);
       leading.delete(peer);
       for (const { match } of leading.values()) if (match.has(peer)) match.set(peer, 0);
