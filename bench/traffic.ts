@@ -15,9 +15,11 @@ const apps = [
   { app: 'shop', clusterIP: '10.96.0.20', nodePort: 30001 }, { app: 'payroll', clusterIP: '10.96.0.21', nodePort: 30002 },
 ];
 const lans = [0, 0, 1], steadyMs = 5_000, cutMs = 8_000;
-const graceful = {
-  readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 }, lifecycle: { preStop: { sleep: { seconds: 3 } } },
-};
+const web = { name: 'web', image: 'shoal.dev/hello:1' };
+const readinessProbe = { tcpSocket: { port: 8080 }, periodSeconds: 1 };
+const graceful = { containers: [{ ...web, readinessProbe, lifecycle: { preStop: { sleep: { seconds: 3 } } } }] };
+/** The previous release doesn't announce a restart, so a slow one would cost the node its pods. */
+const tolerant = { containers: [web], tolerations: [{ operator: 'Exists', effect: 'NoExecute' }] };
 
 type Phases = Readonly<Record<string, () => Promise<unknown>>>;
 
@@ -50,7 +52,7 @@ export async function benchUpgrade(): Promise<void> {
     console.log(await cluster.peer(1).kubectl('get', 'pods', '-o', 'wide'));
     await sleep(steadyMs);
   };
-  await measure('Upgrade to the pod network, 200 requests a second', cluster, {}, {
+  await measure('Upgrade to the pod network, 200 requests a second', cluster, tolerant, {
     'previous release': showPods,
     'upgrade of host 2': () => restart(cluster.peer(2), 'SIGTERM'),
     'upgrade of host 3': () => restart(cluster.peer(3), 'SIGTERM'),
@@ -62,11 +64,11 @@ export async function benchUpgrade(): Promise<void> {
 }
 
 /** Closes the cluster. */
-async function measure(title: string, cluster: HostCluster, container: object, phases: Phases): Promise<void> {
+async function measure(title: string, cluster: HostCluster, podSpec: object, phases: Phases): Promise<void> {
   const samples: Sample[] = [], stops: (() => void)[] = [];
   const spans: { name: string; fromMs: number; untilMs: number }[] = [];
   try {
-    await cluster.peer(1).apply(...manifests(container));
+    await cluster.peer(1).apply(...manifests(podSpec));
     await settled(cluster);
     const entry = cluster.peer(2);
     stops.push(
@@ -101,14 +103,13 @@ function summary(samples: readonly Sample[]): readonly string[] {
   return [count(samples.length), count(wrong.length), count(failed.length), seconds, errors];
 }
 
-function manifests(container: object): readonly object[] {
+function manifests(podSpec: object): readonly object[] {
   return apps.flatMap(({ app, clusterIP, nodePort }) => {
-    const metadata = { name: app }, labels = { app };
-    const containers = [{ name: 'web', image: 'shoal.dev/hello:1', ...container }];
-    const template = { metadata: { labels }, spec: { containers } };
+    const metadata = { name: app }, labels = { app }, selector = { matchLabels: labels };
+    const template = { metadata: { labels }, spec: podSpec };
     const ports = [{ port: 80, targetPort: 8080, nodePort }];
     return [
-      { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: { replicas: 3, selector: { matchLabels: labels }, template } },
+      { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: { replicas: 3, selector, template } },
       { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', selector: labels, clusterIP, ports } },
     ];
   });

@@ -29,8 +29,8 @@ async function withDev(place, command, body) {
   const dir = join(place.dir, 'dev'), logFile = join(place.dir, 'dev.log'), log = () => readFileSync(logFile, 'utf8');
   const child = place.spawn([...command, '--runtime', 'docker', '--dir', dir], logFile), exited = once(child, 'exit');
   const base = ['kubectl', '--kubeconfig', join(dir, 'kubeconfig'), '--cache-dir', join(place.dir, 'kubectl')];
-  const create = (...items) =>
-    place.ok([...base, 'create', '--validate=false', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  const create = (...items) => place.ok([...base, 'create', '--validate=false', '-f', '-'],
+    JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   try {
     await until('shoal dev', () => child.exitCode !== null || log().includes('Ctrl-C'), patienceMs);
     assert.is(child.exitCode, null, log());
@@ -50,7 +50,8 @@ onHosts('peers on one host share a pod network, and pods reach a live peer\'s AP
   const [host] = (await hosts()).all;
   await host.ok(['iptables', '-P', 'FORWARD', 'DROP']);
   await withDev(host, [...shoalCommand, 'dev'], async (dev) => {
-    await dev.create(podOnPeer(1), podOnPeer(2), service('web', 'web', { type: 'LoadBalancer', clusterIP: '10.96.0.20' }));
+    await dev.create(podOnPeer(1), podOnPeer(2),
+      service('web', 'web', { type: 'LoadBalancer', clusterIP: '10.96.0.20' }));
     const peers = [1, 2].map((n) => ({ ...host, name: `peer-${n}` }));
     const pods = await Promise.all((await readyPods(dev, 'app=web', 2)).map((pod) => insidePod({ peers }, pod)));
     await expectAnswers(pods[0], `${pods[1].ip}:8080/cgi-bin/from`, [pods[0].ip]);
@@ -74,12 +75,14 @@ onHosts('without privileges or a route to the containers, ports and probes work 
     assert.match(dev.log(), 'Hello from hello-');
     const ports = [{ name: 'http', containerPort: 8080, hostPort: 8001 }, { containerPort: 8080, hostPort: 8002 }];
     const readinessProbe = { httpGet: { port: 'http' }, timeoutSeconds: 10 };
-    await dev.create(podOnPeer(1, { ports, readinessProbe }), service('web', 'web', { type: 'NodePort' }, { nodePort: 30001 }));
+    await dev.create(podOnPeer(1, { ports, readinessProbe }),
+      service('web', 'web', { type: 'NodePort' }, { nodePort: 30001 }));
     await readyPods(dev, 'app=web', 1);
     const forward = router.spawn([...dev.base, 'port-forward', 'web-1', '9000:8080']);
     try {
       for (const address of ['127.0.0.1:30001', '127.0.0.1:9000', `${host.ip}:8001`, `${host.ip}:8002`]) {
-        await eventually(address, () => router.ok(['sh', '-c', `busybox wget -qO- http://${address}/large | wc -c`]), '1000000');
+        const size = () => router.ok(['sh', '-c', `busybox wget -qO- http://${address}/large | wc -c`]);
+        await eventually(address, size, '1000000');
       }
     } finally {
       forward.kill();

@@ -138,7 +138,8 @@ function enter(netns: string, name: string, ip: string, dir: string): Namespace 
     spawn(command, logFile) {
       if (logFile === undefined) return spawn('nsenter', inside(command), { env });
       const log = openSync(logFile, 'a');
-      const child = spawn('nsenter', inside(command), { env, stdio: ['ignore', log, log] });
+      // Linux shares CPU between sessions first. In the test's session, all hosts together would get one share.
+      const child = spawn('nsenter', inside(command), { env, detached: true, stdio: ['ignore', log, log] });
       closeSync(log);
       return child;
     },

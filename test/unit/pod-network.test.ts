@@ -96,8 +96,8 @@ test('a pod keeps its address, and a freed address is reused last', () => {
 
 function surroundings() {
   const warnings = [], nodes = [node('here', '10.0.0.1', ''), node('there', '10.0.0.2', '')];
-  const dockerSubnet = parseSubnet('172.17.0.0/16');
-  return { hostIP: '10.0.0.1', nodes, dockerSubnet, reservedPorts: [7443], warnings, warn: (text) => warnings.push(text) };
+  const dockerSubnet = parseSubnet('172.17.0.0/16'), warn = (text) => warnings.push(text);
+  return { hostIP: '10.0.0.1', nodes, dockerSubnet, reservedPorts: [7443], warnings, warn };
 }
 
 test('malformed values are left out without affecting the rest', () => {

@@ -74,8 +74,8 @@ export function expectAnswers(client, url, expected, times = expected.length > 1
 
 /** A Deployment, StatefulSet or DaemonSet whose pods carry the label app=NAME. */
 export function workload(kind, name, podSpec, spec = {}) {
-  const labels = { app: name }, template = { metadata: { labels }, spec: podSpec };
-  return { apiVersion: 'apps/v1', kind, metadata: { name }, spec: { selector: { matchLabels: labels }, template, ...spec } };
+  const labels = { app: name }, selector = { matchLabels: labels }, template = { metadata: { labels }, spec: podSpec };
+  return { apiVersion: 'apps/v1', kind, metadata: { name }, spec: { selector, template, ...spec } };
 }
 
 /**
