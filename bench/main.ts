@@ -13,6 +13,7 @@ import { member } from './member.ts';
 import { benchMishaps } from './mishaps.ts';
 import { benchOutages } from './outages.ts';
 import { benchPeers } from './peers.ts';
+import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
@@ -30,6 +31,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
+  rehearse: benchRehearse, prediction: benchPrediction,
   outages: benchOutages,
   mishaps: benchMishaps,
   scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
