@@ -54,7 +54,7 @@ export async function run(file: string, flags: Flags & { readonly fresh?: boolea
 export function job(file: string, flags: Flags & JobOptions): void {
   const { name, objects } = jobFor(loadExperiment(file, flags.data), flags);
   process.stdout.write(objects.map((object) => stringify(object, { version: '1.1', lineWidth: 0 })).join('---\n'));
-  console.error(`When the Job is complete, pipe \`kubectl logs -l job-name=${name} --tail=-1\` into \`shoal lab collect\`.`);
+  console.error(`When it completes, pipe \`kubectl logs -l job-name=${name} --tail=-1\` into \`shoal lab collect\`.`);
 }
 
 export async function shard(file: string, flags: Flags & { index: number; shards: number }): Promise<void> {

@@ -6,9 +6,13 @@ import { integer } from './options.ts';
 
 const actions = (): Promise<typeof import('./lab-actions.ts')> => import('./lab-actions.ts');
 
+const usageOf = (command: Command): string =>
+  `shoal ${command.name() === 'lab' ? '' : 'lab '}${command.name()} ${command.usage()}`;
+
 export function labCommand(): Command {
   const lab = new Command('lab')
     .description('Compare scheduling policies over clusters, workloads, failures and seeds.')
+    .configureHelp({ commandUsage: usageOf })
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
   const command = (name: string, description: string): Command => lab.command(name, { isDefault: name === 'run' })
     .description(description).argument('<experiment>', 'a YAML file; see docs/lab.md and examples/lab')

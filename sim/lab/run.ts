@@ -32,7 +32,8 @@ export async function executeRun(experiment: Experiment, run: Run): Promise<RunR
   const { policy, close } = await loadPolicy(scheduler, dirname(experiment.file), builtIns);
   try {
     const cluster = new LabCluster(nodes, { policy, seed, spread, chooseDevices });
-    if (workload.fill !== undefined) return { ...run, ...runFill(cluster, replicas, workload.fill, randomFor(seed, 'fill')) };
+    const { fill } = workload;
+    if (fill !== undefined) return { ...run, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
     const timeline = new Timeline(cluster, { durationMs, startupMs, detectionMs, timings });
     return { ...run, ...timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs)) };
   } finally {

@@ -53,7 +53,9 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
       return items;
     },
   });
-  function loadEach<S, T>(axis: string, specs: Record<string, S>, load: (spec: S, section: Section) => T): Map<string, T> {
+  function loadEach<S, T>(
+    axis: string, specs: Record<string, S>, load: (spec: S, section: Section) => T,
+  ): Map<string, T> {
     return new Map(Object.entries(specs).map(([name, each]) => [name, load(each, sectionAt(axis, name))]));
   }
   const clusters = loadEach('clusters', spec.clusters, loadCluster);
@@ -75,8 +77,9 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
 /** The policy's module, or those arguments of its program that name files beside the experiment. */
 export function policyFiles({ scheduler }: PolicySpec, baseDir: string): string[] {
   if (typeof scheduler === 'string') return [];
-  const words = scheduler.module === undefined ? scheduler.program?.filter((word) => !isAbsolute(word)) : [scheduler.module];
-  return (words ?? []).map((word) => resolve(baseDir, word)).filter((path) => existsSync(path) && statSync(path).isFile());
+  const { module, program = [] } = scheduler;
+  const words = module === undefined ? program.filter((word) => !isAbsolute(word)) : [module];
+  return words.map((word) => resolve(baseDir, word)).filter((path) => existsSync(path) && statSync(path).isFile());
 }
 
 function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unknown>[]): Run[] {
@@ -86,7 +89,8 @@ function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unkno
   let cells = [{ names: [] as string[], hash: common }];
   for (const axis of axes) {
     const choices = [...axis].map((entry) => ({ name: entry[0], hash: sha256(JSON.stringify(entry)) }));
-    cells = cells.flatMap((cell) => choices.map(({ name, hash }) => ({ names: [...cell.names, name], hash: cell.hash + hash })));
+    cells = cells.flatMap((cell) =>
+      choices.map(({ name, hash }) => ({ names: [...cell.names, name], hash: cell.hash + hash })));
   }
   return cells.flatMap(({ names: [cluster = '', workload = '', failures = '', policy = ''], hash }) =>
     spec.seeds.map((seed) => ({ id: sha256(hash + seed).slice(0, 20), cluster, workload, failures, policy, seed })));

@@ -24,7 +24,8 @@ export function loadWorkload({ services, tasks, manifests, trace, fill }: Worklo
   const groups = collectManifests(manifests, section.baseDir, (path) => section.locate(['manifests', ...path]))
     .flatMap((manifest) => readDeployment(manifest, section) ?? []);
   const traced = trace === undefined ? [] : loadTrace(trace, fill === undefined, section);
-  const sizes = [...groups.map(({ replicas }) => replicas), ...services.map(({ count = 1, replicas }) => count * replicas)];
+  const sizes = services.map(({ count = 1, replicas }) => count * replicas)
+    .concat(groups.map(({ replicas }) => replicas));
   if (sizes.reduce((sum, size) => sum + size, traced.length) > labLimits.replicasMax) throw mistake(section, [], tooMany);
   for (const { name, count, replicas, minReady, maxPerNode, ...requests } of services) {
     for (let n = 1; n <= (count ?? 1); n++) {
@@ -39,10 +40,12 @@ export function loadWorkload({ services, tasks, manifests, trace, fill }: Worklo
   return { groups, traced, tasks, fill };
 }
 
-function loadTrace({ format, file }: NonNullable<WorkloadSpec['trace']>, timed: boolean, section: Section): readonly Replica[] {
+function loadTrace(
+  { format, file }: NonNullable<WorkloadSpec['trace']>, timed: boolean, section: Section,
+): readonly Replica[] {
   const replicas = section.readTrace(file, format === 'openb' ? openbPods() : dlrmPods());
   const late = replicas.filter(({ fromMs }) => fromMs >= section.durationMs).length;
-  if (timed && late > 0) section.note(`${late} of the ${replicas.length} pods in ${file} arrive after the run has ended.`);
+  if (timed && late > 0) section.note(`${late} of the ${replicas.length} pods in ${file} arrive after the run ends.`);
   if (format === 'dlrm') section.note('The RDMA and disk requests of the DLRM trace are not modelled.');
   return replicas;
 }
@@ -53,7 +56,9 @@ export function drawReplicas({ groups, traced, tasks }: Workload, seed: number, 
   for (const [i, task] of tasks.entries()) {
     const random = randomFor(seed, `tasks ${i}`), template = templateFor(task, null);
     for (let fromMs = drawMs(task.every, random); fromMs < durationMs; fromMs += drawMs(task.every, random)) {
-      if (replicas.length >= labLimits.replicasMax) throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
+      if (replicas.length >= labLimits.replicasMax) {
+        throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
+      }
       replicas.push({ template, fromMs, untilMs: fromMs + drawMs(task.for, random) });
     }
   }

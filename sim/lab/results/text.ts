@@ -23,8 +23,9 @@ export function verdictText({ winner, policies, differences }: Comparison): stri
   if (differences.length === 0) return 'Only one policy, so nothing to compare.';
   if (winner !== null) return `Winner: ${winner}.`;
   if (policies[0]?.interval === null) return 'No winner: an interval needs at least two seeds.';
-  const unbeaten = policies.map(({ policy }) => policy).filter((name) => !differences.some(({ policy, baseline, better }) =>
-    (policy === name || baseline === name) && better !== null && better !== name));
+  const beaten = differences.flatMap(({ policy, baseline, better }) =>
+    (better === null ? [] : [policy, baseline].filter((name) => name !== better)));
+  const unbeaten = policies.map(({ policy }) => policy).filter((name) => !beaten.includes(name));
   return `No clear winner. Unbeaten: ${unbeaten.join(', ')}.`;
 }
 
@@ -33,7 +34,8 @@ export function comparisonText(comparison: Comparison): string {
   const rows = policies.map(({ policy, ...own }) => {
     const difference = differences.find((each) => each.policy === policy && each.baseline === baseline);
     if (difference === undefined) return [policy, estimateText(own)];
-    const verdict = difference.better === null ? 'no clear difference' : difference.better === policy ? 'better' : 'worse';
+    const { better } = difference;
+    const verdict = better === null ? 'no clear difference' : better === policy ? 'better' : 'worse';
     return [policy, estimateText(own), `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`, verdict];
   });
   const table = textTable([['POLICY', 'MEAN ± 95% CI', ...rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []], ...rows]);

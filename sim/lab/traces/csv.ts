@@ -43,7 +43,9 @@ export function readTrace<T extends object>(file: string, format: TraceFormat<T>
   const text = (decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes)).replaceAll(/\r\n?/g, '\n');
   const layout = findLayout(file, text, format), items: T[] = [], leftOut = new Map<string, number[]>();
   function take(cells: string[], { lines: line }: { lines: number }): null {
-    const item = isHeader(cells, format) ? 'repeated header' : readRow(format, rowOf(cells, layout, `${file}:${line}`));
+    const row = rowOf(cells, layout, `${file}:${line}`);
+    const isRepeat = format.columns.every((column) => plain(row.text(column)) === plain(column));
+    const item = isRepeat ? 'repeated header' : readRow(format, row);
     if (typeof item !== 'string') items.push(item);
     else if (leftOut.has(item)) leftOut.get(item)?.push(line);
     else leftOut.set(item, [line]);
@@ -56,7 +58,8 @@ export function readTrace<T extends object>(file: string, format: TraceFormat<T>
   }
   const reasons = [...leftOut].map(([reason, lines]) => ({ reason, rows: lines.length, lines: ranges(lines) }));
   if (items.length === 0) {
-    throw new BadInput([`${file} has no usable rows`, ...reasons.map((each) => `${each.rows} left out: ${each.reason}`)].join('; '));
+    const causes = reasons.map(({ rows, reason }) => `; ${rows} left out: ${reason}`);
+    throw new BadInput(`${file} has no usable rows${causes.join('')}`);
   }
   return { items, provenance: { file, sha256: sha256(bytes), rowsUsed: items.length, leftOut: reasons } };
 }
@@ -107,7 +110,8 @@ function findLayout(file: string, text: string, format: TraceFormat<unknown>): L
 
 function rowOf(cells: readonly string[], { positions, delimiter, width }: Layout, place: string): Row {
   if (cells.slice(width).some((cell) => cell.trim() !== '')) {
-    throw new BadInput(`${place}: expected ${width} cells but found ${cells.length}; quote values that contain "${delimiter}"`);
+    throw new BadInput(`${place}: expected ${width} cells but found ${cells.length}; `
+      + `quote values that contain "${delimiter}"`);
   }
   const text = (column: string): string => cells[positions.get(column) ?? -1]?.trim() ?? '';
   function value(column: string, read: (cell: string) => number | null, expected: string, ifEmpty?: number): number {

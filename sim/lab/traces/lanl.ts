@@ -44,7 +44,8 @@ export function* replayLanl(
     const windowMs = firstMs + Math.floor(uniform(random) * (spanMs - durationMs));
     for (const failure of failures) {
       const node = names[offset + failure.node], fromMs = failure.startMs - windowMs;
-      if (node !== undefined && fromMs >= 0 && fromMs < durationMs) yield { node, fromMs, untilMs: fromMs + failure.downMs };
+      if (node === undefined || fromMs < 0 || fromMs >= durationMs) continue;
+      yield { node, fromMs, untilMs: fromMs + failure.downMs };
     }
   }
 }
