@@ -65,9 +65,9 @@ test('machines of 2018, GPU tasks and DLRM instances', () => {
 test('LANL failures keep their spacing and cover a larger cluster', () => {
   const { items } = read('System,nodes,nodenumz,Prob Started (mm/dd/yy hh:mm),Down Time\n'
     + '1,2,0,12/31/99 23:00,5\n1,2,1,1/1/2000 12:30 AM,7\n2,2,1,1/1/2000 0:40,7\n1,2,0,1/1/2000 1:00,1\n', lanlFailures(1));
-  const outages = [...replayLanl(items, ['a', 'b', 'c'], 7_200_000, createRandom(1))];
+  const outages = [...replayLanl(items, ['a', 'b', 'c'], 7_200_000, { u32: () => 0, below: () => 1 })];
   assert.equal(outages.map(({ node, fromMs, untilMs }) => [node, fromMs / 60_000, untilMs / 60_000]),
-    [['a', 0, 5], ['b', 90, 97], ['c', 0, 5]]);
+    [['b', 0, 5], ['a', 90, 97], ['c', 90, 97]]);
   assert.is(parseDate('21/6/2005 10:54'), null);
 });
 

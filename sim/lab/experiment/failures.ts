@@ -44,7 +44,7 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
     }
     for (const [i, { domain }] of random.entries()) checkDomain(section, ['random', i, 'domain'], domain, nodes);
     if (traced.length === 0 || nodes.length === systemNodes) continue;
-    const how = nodes.length < systemNodes ? 'only its first nodes' : 'several windows side by side';
+    const how = nodes.length < systemNodes ? 'only a part of them' : 'several windows side by side';
     section.note(`The LANL system has ${systemNodes} nodes; a cluster of ${nodes.length} replays ${how}.`);
   }
 }

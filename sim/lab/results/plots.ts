@@ -92,7 +92,7 @@ function extent(values: readonly number[]): [number, number] {
 function xAxis(x: Scale, bottom: number): Markup[] {
   // A logarithmic scale gives its minor ticks no label.
   const label = (tick: number): string =>
-    (x.tickFormat(6)(tick) === '' ? '' : tick.toLocaleString('en-US', { maximumSignificantDigits: 10 }));
+    (x.tickFormat(2)(tick) === '' ? '' : tick.toLocaleString('en-US', { maximumSignificantDigits: 10 }));
   return x.ticks(6).map((tick) => html`
     <path d="M${x(tick)},${top}V${bottom}" stroke="#e3e3e3"/>
     <text x="${x(tick)}" y="${bottom + 18}" text-anchor="middle">${label(tick)}</text>`);

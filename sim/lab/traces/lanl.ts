@@ -42,8 +42,10 @@ export function* replayLanl(
   const { firstMs, spanMs, nodes } = extentOf(failures);
   for (let offset = 0; offset < names.length; offset += nodes) {
     const windowMs = firstMs + Math.floor(uniform(random) * (spanMs - durationMs));
+    // Some nodes fail far more often than others. Rotating the numbers keeps that from favouring a policy.
+    const shift = random.below(nodes);
     for (const failure of failures) {
-      const node = names[offset + failure.node], fromMs = failure.startMs - windowMs;
+      const node = names[offset + ((failure.node + shift) % nodes)], fromMs = failure.startMs - windowMs;
       if (node === undefined || fromMs < 0 || fromMs >= durationMs) continue;
       yield { node, fromMs, untilMs: fromMs + failure.downMs };
     }
