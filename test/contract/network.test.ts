@@ -305,7 +305,7 @@ test('addresses: what is read, and what is refused', async () => {
   const bad = ['', 'host', 'host:', ':1', 'host:99999', '2001:db8::1:7400', '/ip4/x/tcp/1', '/ip4/::/udp/1',
     '/ip4/1.2.3.4/udp/1'];
   for (const text of bad) {
-    assert.throws(() => parseAddress(text), /is no (address|multiaddr|TCP address)/, text);
+    assert.throws(() => parseAddress(text), /is not an? (address|multiaddr|TCP address)/, text);
   }
   assert.is(parseListenAddress('localhost:0').toString(), '/ip4/127.0.0.1/tcp/0');
   assert.throws(() => parseListenAddress('example.org:1'), /can't listen at example.org:1/);
