@@ -18,7 +18,7 @@ export async function ensureBridge({ name, subnet, mtu }: Bridge, links: readonl
   }
   if (found?.up !== true || found.mtu !== mtu) commands.push(`link set ${name} mtu ${mtu} up`);
   // Deleting a bridge leaves its ports behind.
-  const detached = links.filter((link) => link.alias === name && link.master !== name);
+  const detached = links.filter((link) => link.alias?.startsWith(`${name}/`) === true && link.master !== name);
   await runBatch('ip', [...commands, ...detached.flatMap((link) => joinBridge(link.name, name))]);
 }
 
@@ -27,21 +27,32 @@ function joinBridge(veth: string, bridge: string): readonly string[] {
   return [`link set ${veth} master ${bridge}`, `link set ${veth} type bridge_slave hairpin on`];
 }
 
-export function vethName(sandboxId: string): string {
-  return `veth${shortHash(sandboxId).slice(0, 11)}`;
+export interface Sandbox { readonly id: string; readonly pid: number; readonly ip: string }
+
+/** There is one link per address, so two namespaces can never answer for the same pod. */
+const vethName = (ip: string): string => `veth${shortHash(ip).slice(0, 11)}`;
+
+/** Goes into the link's alias, and tells which sandbox holds its other end. */
+const tagOf = ({ id, pid }: Sandbox): string => shortHash(`${id}/${pid}`);
+
+export async function isConnected(sandbox: Sandbox): Promise<boolean> {
+  const link = await attempt('ip', ['-oneline', 'link', 'show', 'dev', vethName(sandbox.ip), 'up']);
+  return link?.includes(tagOf(sandbox)) === true;
 }
 
 /**
- * Gives the network namespace of process `pid` an eth0 on the bridge. The host's end comes up last, so a link
+ * Gives the sandbox's network namespace an eth0 on the bridge. The host's end comes up last, so a link
  * that is up is complete. The kernel removes the pair together with the namespace.
  */
-export async function connect(bridge: Bridge, veth: string, pid: number, ip: string): Promise<void> {
+export async function connect(bridge: Bridge, sandbox: Sandbox): Promise<void> {
+  const { pid, ip } = sandbox;
+  const veth = vethName(ip);
   const { name, subnet, mtu } = bridge;
   const create = (): Promise<string> => run('ip', ['-batch', '-'], [
     `link add ${veth} mtu ${mtu} type veth peer name eth0 address ${macOf(ip)} mtu ${mtu} netns ${pid}`,
   ]);
   await create().catch(async () => {
-    // An earlier attempt may have stopped halfway.
+    // An earlier attempt stopped halfway, or closing TCP connections still keep a dead sandbox's namespace alive.
     await attempt('ip', ['link', 'delete', veth]);
     await create();
   });
@@ -50,5 +61,5 @@ export async function connect(bridge: Bridge, veth: string, pid: number, ip: str
     'link set eth0 up',
     `route add default via ${firstAddress(subnet)}`,
   ]);
-  await run('ip', ['-batch', '-'], [...joinBridge(veth, name), `link set ${veth} alias ${name} up`]);
+  await run('ip', ['-batch', '-'], [...joinBridge(veth, name), `link set ${veth} alias ${name}/${tagOf(sandbox)} up`]);
 }

@@ -2,9 +2,8 @@
 
 import { contains } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { connect, vethName } from './bridge.ts';
+import { connect, isConnected } from './bridge.ts';
 import type { Bridge } from './bridge.ts';
-import { attempt } from './command.ts';
 import type { Lease, Leases } from './leases.ts';
 
 export interface SandboxNetwork {
@@ -35,12 +34,11 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
 
   async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
     leases.adopt({ uid, ip });
-    const veth = vethName(`${id}/${pid}`);
-    if (await attempt('ip', ['-oneline', 'link', 'show', 'dev', veth, 'up'])) return;
+    if (await isConnected({ id, pid, ip })) return;
     const bridge = await keeper.bridgeFor(uid);
     if (bridge === null || !contains(bridge.subnet, ip)) throw outsideSubnet(ip);
     await keeper.loadRules();
-    await connect(bridge, veth, pid, ip);
+    await connect(bridge, { id, pid, ip });
   }
 
   return {

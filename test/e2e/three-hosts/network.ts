@@ -1,5 +1,6 @@
 // The pod network, Services and NetworkPolicies, with real packets between three hosts.
 
+import { open } from 'node:fs/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../cluster.ts';
 import { answers, eventually, expectAnswers, insidePod, service, webPod } from './fixtures.ts';
@@ -52,6 +53,22 @@ export function podNetworkTests(test) {
       }
       await expectFullMesh(cluster);
     }
+  });
+
+  test('a new sandbox takes over its address while the old network namespace lingers', async (cluster) => {
+    const host = cluster.peer(3);
+    const sandboxes = () => host.docker.listContainers({ filters: { name: ['POD_payroll-3'] } });
+    const old = host.docker.getContainer((await sandboxes())[0].Id);
+    // Sockets that are still closing hold a namespace just as this descriptor does.
+    const namespace = await open(`/proc/${(await old.inspect()).State.Pid}/ns/net`);
+    const linkCount = async () => (await host.ok(['ip', '-oneline', 'link', 'show', 'type', 'veth'])).split('\n').length;
+    const before = await linkCount();
+    await old.kill();
+    await eventually('the restart', () => host.kubectl('get', 'pod', 'payroll-3', '-o', 'jsonpath={..restartCount}'), '1');
+    payroll[1] = await insidePod(cluster, (await cluster.readyPods('app=payroll', 2))[1]);
+    assert.is(await linkCount(), before);
+    await expectAnswers(shop[0], `${payroll[1].ip}:8080`, ['payroll-3']);
+    await namespace.close();
   });
 
   test('a container port can have several host ports', async (cluster) => {
