@@ -70,10 +70,12 @@ const tooDeep = `nested deeper than ${limits.bodyDepthMax} levels`;
 /** Checks the nesting while parsing, because composing is recursive. */
 function* tokensOf(text: string, lines: LineCounter, tokensMax: number): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine);
-  let count = 0;
+  // Lexing is much cheaper than parsing, so an input that is too long is refused first.
+  const lexemes: string[] = [];
   for (const lexeme of new Lexer().lex(text)) {
-    count += 1;
-    if (count > tokensMax) throw new Unreadable(`more than ${tokensMax} tokens; send it as JSON`, parser.offset);
+    if (lexemes.push(lexeme) > tokensMax) throw new Unreadable(`more than ${tokensMax} tokens; send it as JSON`, 0);
+  }
+  for (const lexeme of lexemes) {
     yield* parser.next(lexeme);
     // The stack also holds the document and the current scalar.
     if (parser.stack.length > limits.bodyDepthMax + 2) throw new Unreadable(tooDeep, parser.offset);

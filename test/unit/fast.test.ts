@@ -198,10 +198,10 @@ test('YAML of too many tokens is refused before it is parsed', () => {
   for (const text of ['- a\n', ']', '[]\n', '- "\n', '%A\n', '? a\n']) {
     const answer = parseBody(body(text.repeat(limits.yamlTokensMax)), 'application/yaml');
     const message = isProblem(answer) ? answer.problem.message ?? '' : '';
-    assert.match(message, /more than 16384 tokens; send it as JSON/);
+    assert.match(message, /more than 65536 tokens; send it as JSON/);
   }
   const broken = parseBody(body('a: 1\nb: {c: 2\n'), 'application/yaml');
-  assert.match(isProblem(broken) ? broken.problem.message ?? '' : '', /^yaml: .* at line 3, column 1:$/);
+  assert.match(isProblem(broken) ? broken.problem.message ?? '' : '', /^yaml: line 3: /);
   const long = `text: |\n${'  a line of a block\n'.repeat(20_000)}`;
   assert.not(isProblem(parseBody(body(long), 'application/yaml')), 'a long text is one token');
 });
