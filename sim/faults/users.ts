@@ -1,11 +1,9 @@
 // The users that a run may have, by name. What always holds: `workload.ts` starts these and no others.
 
 export const userNames: readonly string[] = [
-  'database', 'daemon', 'explorer',
   'deployer-1', 'deployer-2', 'deployer-3', 'jobber-1', 'jobber-2', 'batcher', 'registrar-1', 'registrar-2',
   'registrar-3', 'tenant-1', 'reader-1', 'crowd', 'blunderer', 'notable', 'family', 'evictor', 'rival',
   'balancer', 'lodger', 'operator', 'releaser', 'bookkeeper', 'guest', 'hasty', 'historian', 'replacer',
   'ticker', 'importer', 'prober', 'watcher-1', 'watcher-2', 'watcher-3', 'watcher-4',
-  'resolver',
-  'placer',
+  'resolver', 'placer', 'database', 'daemon', 'explorer',
 ];

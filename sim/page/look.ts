@@ -53,7 +53,7 @@ export function podsOf(host: SimHost): string {
 }
 
 /** Lines about actors of one peer. */
-const actorsMax = 100;
+const actorsMax = 300;
 
 /** The states of a peer's actors, and what its notes tell besides: a line each. */
 export interface ActorNotes {

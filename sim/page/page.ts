@@ -7,8 +7,8 @@ import { timeText } from './model.ts';
 
 export interface PageParts { readonly recording: Recording; readonly script: string; readonly style: string }
 
-/** Ten megabytes. */
-export const pageBytesMax = 10_000_000;
+/** Room for the most events that a recording keeps. */
+export const pageBytesMax = 16_000_000;
 
 export function pageText({ recording, script, style }: PageParts): string {
   const { title, verdict } = recording;

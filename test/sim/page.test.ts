@@ -19,7 +19,8 @@ import { cluesOf, namesIn, oraclesBySubject, rootsOf, storyOf } from '../../sim/
 import { namedPeers } from '../../sim/page/words.ts';
 import { runPlan } from '../../sim/run.ts';
 
-const drawn = drawPlan(11, { peers: 3, minutes: 1, classes: ['crash', 'partition'], users: 'all' });
+const users = ['deployer-1', 'deployer-2', 'deployer-3', 'registrar-1', 'watcher-1'];
+const drawn = drawPlan(11, { peers: 3, minutes: 1, classes: ['crash', 'partition'], users });
 const plan = { ...drawn, faults: [
   { kind: 'crash', peers: [2], atMs: 6_000, forMs: 2_000 },
   { kind: 'partition', a: [1], b: [2, 3], direction: 'both', atMs: 10_000, forMs: 6_000 },
@@ -94,7 +95,7 @@ test('the state after each item is the state that the peer had', () => {
   assert.match(actors, /^scheduler: resting$/m);
   assert.match(actors, /^controllers\/deployment: \w+$/m);
   const pods = at(14).flatMap((state) => actorLines(run, state));
-  assert.ok(pods.some((line) => /^pod\/[^/]+\/[^/]+\/[^/]+: running$/.test(line)), pods.join('\n'));
+  assert.ok(pods.some((line) => /^pod\/[^/]+\/[^/]+\/[^/]+: active\.sandboxed\.running$/.test(line)), pods.join('\n'));
   assert.match(recording.strings[at(5)[0]?.members ?? -1] ?? '', /^peer-2 voter alive$/m);
   assert.ok(at(14).some(({ pods }) => / app running/.test(recording.strings[pods] ?? '')));
 });
