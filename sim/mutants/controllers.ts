@@ -208,7 +208,7 @@ const kubelet: readonly Mutant[] = [
           + '    ...isFirst ? { spec: { ...stored.spec, unschedulable: false } } : {},',
       },
     ],
-    draw: { classes: ['crash', 'crash-loop', 'power'], chaosOnly: true },
+    draw: { classes: ['crash', 'crash-loop', 'power'], users: ['operator'], chaosOnly: true },
   },
   {
     name: 'on-failure-given-up', area: 'controllers', oracle: 'ends-as-told',
