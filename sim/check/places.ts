@@ -79,3 +79,11 @@ export function holds({ status }: Node, one: Pod, others: readonly Pod[]): boole
   return cpu <= cpuMilli(has) && memory <= memoryBytes(has) && all.size <= Number(has['pods'] ?? 0)
     && !others.some((other) => other !== one && portsClash(one, other));
 }
+
+/** Whether `pod`, one of `others`, takes something that `one` lacks beside them. It can't take what it doesn't request. */
+export function takesRoom({ status }: Node, pod: Pod, one: Pod, others: readonly Pod[]): boolean {
+  const has = status?.allocatable ?? status?.capacity ?? {};
+  const own = askedTogether([pod]), all = askedTogether([...others, one]);
+  return (own.cpu > 0 && all.cpu > cpuMilli(has)) || (own.memory > 0 && all.memory > memoryBytes(has))
+    || others.length >= Number(has['pods'] ?? 0) || portsClash(one, pod);
+}

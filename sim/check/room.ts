@@ -12,7 +12,7 @@ import type { Change, Op } from '../../cluster/state/types.ts';
 import type { History } from './history.ts';
 import type { Report } from './oracle.ts';
 import { isOver } from './phases.ts';
-import { holds, nodeOf, priorityOf, promiseOf } from './places.ts';
+import { holds, nodeOf, priorityOf, promiseOf, takesRoom } from './places.ts';
 import type { Places } from './places.ts';
 import { makesRoom } from './preemption.ts';
 
@@ -79,7 +79,7 @@ export function createRoomOracle(
       if (!isPromised || matters <= priorityOf(pod) || (tried.get(uid) ?? 0) > seen) continue;
       const lesser = podsOnNode(state, nodeOf(pod))
         .filter((each) => !isOver(each) && priorityOf(each) < matters);
-      if (node === null || holds(node, one, lesser)) continue;
+      if (node === null || !takesRoom(node, pod, one, lesser)) continue;
       stolen.set(uid, `${pod.metadata.name} was placed on ${nodeOf(pod)} at ${state.revision}, where room `
         + `was being made for ${name}`);
     }

@@ -83,6 +83,16 @@ test('makes-room-in-need: the room is given to somebody lesser, who has to go ag
   assert.equal(said, ['makes-room-in-need']);
 });
 
+test('makes-room-in-need: a pod without requests takes none of the room', () => {
+  const { said, byUser, byLeader, change } = play();
+  byUser(namespace, node('n'), pod('old', 'n'), pod('first', '', asking('600m', { priority: 9 })));
+  byLeader(change(podKey('first'), promised));
+  byUser(pod('daemon', '', asking('0')));
+  byLeader(change(podKey('daemon'), placed('n')));
+  byLeader(change(podKey('old'), preempted), change(podKey('first'), promised));
+  assert.equal(said, []);
+});
+
 test('spreads-out: a third one beside two, and an open node has none', () => {
   const after = (unschedulable: boolean): readonly OracleName[] => {
     const { said, byUser, byLeader, change } = play(), names = ['one', 'two', 'three'];
