@@ -20,6 +20,7 @@ export function createSearch(
   core: Core, directory: Directory, gossip: Replication['gossip'], silent: (peer: PeerId, address: string) => void,
 ): Search {
   const dialling = new Set<string>();
+  const askedRecently = new Set<PeerId>();
   let searching = false;
   let turn = 0;
 
@@ -45,6 +46,14 @@ export function createSearch(
     core.ports.network.dial(address);
   }
 
+  /** A member's messages are dropped while it is being asked, so leave it time in between to show that it is alive. */
+  function askIfSilent(peer: PeerId, address: string): void {
+    if (!isDead(peer) || askedRecently.has(peer)) return;
+    askedRecently.add(peer);
+    core.arm(`search/pause/${peer}`, limits.askIntervalMs, () => { askedRecently.delete(peer); });
+    silent(peer, address);
+  }
+
   return {
     liveness() {
       if (!searching) schedule();
@@ -52,9 +61,7 @@ export function createSearch(
     dialled(address, peer) {
       if (!dialling.delete(address) || peer === null || !isDead(peer)) return;
       gossip.ask(peer);
-      core.arm(`search/${peer}`, limits.probeIntervalMs, () => {
-        if (isDead(peer)) silent(peer, address);
-      });
+      core.arm(`search/${peer}`, limits.probeIntervalMs, () => askIfSilent(peer, address));
     },
   };
 }
