@@ -8,7 +8,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { compileCacheDir } from '../runtime/compile-cache.ts';
 import { availableParallelism } from 'node:os';
-import { placeFor } from './isolation.ts';
+import { canIsolate, placeFor } from './isolation.ts';
 
 interface Result { passed: number; failed: number; skipped: number; output: string; seconds: number }
 /** `why`: of each file that failed. */
@@ -23,6 +23,10 @@ const patient = [
   'jobs', 'join', 'kubectl', 'large-lists', 'minority', 'package', 'recover', 'report-page',
   'streams-process', 'tokens', 'webhooks',
 ].map((name) => `${alone}${name}.test.ts`);
+
+/** These use no real clock, so they run at low priority, on the CPU time that real peers leave unused. */
+const isSimulation = (file: string): boolean => /^test\/(sim|scenario)\//.test(file);
+const simulationTimeoutMs = 30 * 60_000;
 
 const isQuick = (file: string): boolean =>
   /^test\/(tidy|unit\/)/.test(file) && !/random|fuzz|process-runtime|command-line/.test(file);
@@ -44,10 +48,13 @@ async function main(): Promise<void> {
   const total: Total = { passed: 0, failed: 0, skipped: 0, why: [] };
   const apart = files.filter((file) => file.startsWith(alone) && !patient.includes(file));
   const waiting = files.filter((file) => patient.includes(file));
-  const together = files.filter((file) => !file.startsWith(alone));
-  await runAll(together, Math.min(4, availableParallelism() + 1), total);
+  const together = files.filter((file) => !file.startsWith(alone) && !isSimulation(file));
+  const simulations = runAll(files.filter(isSimulation), Math.min(4, availableParallelism()), total);
+  // Isolated files share no engine and no port.
+  await runAll(apart, canIsolate ? 2 : 1, total);
   await runAll(waiting, Math.min(3, availableParallelism() + 1), total);
-  await runAll(apart, 1, total);
+  await runAll(together, Math.min(4, availableParallelism() + 1), total);
+  await simulations;
   for (const why of total.why) console.log(why);
   console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
   process.exit(total.failed > 0 || total.passed === 0 ? 1 : 0);
@@ -85,20 +92,21 @@ function report(file: string, result: Result): void {
   else for (const line of notes) console.log(`     ${line}`);
 }
 
-/** `slot`: no other file that runs meanwhile has it. */
+/** `slot`: no other file that starts peers meanwhile has it. */
 function runFile(file: string, slot: number, place): Promise<Result> {
   return new Promise((done) => {
     const started = performance.now();
     const env = [`NODE_COMPILE_CACHE=${compileCacheDir()}`, `SHOAL_TEST_SLOT=${slot}`];
-    const child = place.spawn(['env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', file]);
+    const [priority, timeoutMs] = isSimulation(file) ? [['nice', '-n', '15'], simulationTimeoutMs] : [[], fileTimeoutMs];
+    const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', file]);
     let output = '';
     const take = (data: Buffer): void => { output += data.toString(); };
     child.stdout.on('data', take);
     child.stderr.on('data', take);
     const timer = setTimeout(() => {
-      output += `\n${file}: no end after ${fileTimeoutMs / 1000} s\n`;
+      output += `\n${file}: no end after ${timeoutMs / 1000} s\n`;
       child.kill('SIGKILL');
-    }, fileTimeoutMs);
+    }, timeoutMs);
     child.on('close', (code) => {
       clearTimeout(timer);
       done({ ...count(output, code), output, seconds: (performance.now() - started) / 1000 });
