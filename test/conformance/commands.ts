@@ -147,7 +147,7 @@ const entering: Part = {
     { line: 'kubectl exec -i p1 -- cat < cm.yaml', says: /^apiVersion: v1\nkind: ConfigMap/ },
     { line: 'echo "echo hello from sh" | kubectl exec -it p1 -- sh',
       says: /^Unable to use a TTY - input is not a terminal or the right kind of file\nhello from sh$/ },
-    { line: 'timeout 2 kubectl attach p1 < /dev/null', says: /^If you don't see a command prompt, try/,
+    { line: 'timeout 2 kubectl attach p1 < /dev/null', says: /^If you don't see a command prompt, try/m,
       fails: ended, code: 124 },
     { line: 'kubectl exec p1 -- tar cf - $PWD/cm.yaml > /dev/null',
       says: /^tar: Removing leading `\/' from member names$/ },
@@ -189,7 +189,7 @@ const running: Part = {
     { line: 'kubectl certificate approve foo',
       says: /^certificatesigningrequest\.certificates\.k8s\.io\/foo appr/ },
     { line: 'kubectl config view', says: /^current-context: peer-\d$/m },
-    { line: 'kubectl config get-contexts', says: /^CURRENT +NAME +CLUSTER +AUTHINFO +NAMESPACE\n\* / },
+    { line: 'kubectl config get-contexts', says: /^\* +peer-\d +peer-\d +admin/m },
     { line: 'kubectl api-resources --verbs=list -o name', says: /^endpointslices\.discovery\.k8s\.io$/m },
   ],
 };
