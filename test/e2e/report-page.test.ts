@@ -28,7 +28,8 @@ const artefact = join(dir, 'failure.json'), file = join(dir, 'page.html');
 
 /** Two of five peers come back too late for a bound that is too short for anything: the run fails, surely. */
 const plan: FaultPlan = {
-  ...drawPlan(7, { peers: 5, minutes: 1, classes: [], users: 'all' }), healMs: 20_000, boundMs: 400, faults: [
+  ...drawPlan(7, { peers: 5, minutes: 1, classes: [], users: 'all' }), healMs: 20_000, boundMs: 400, core: undefined,
+  faults: [
     { kind: 'partition', a: [1], b: [2, 3, 4, 5], direction: 'both', atMs: 8_000, forMs: 5_000 },
     { kind: 'pause', peer: 3, atMs: 9_000, forMs: 1_500 },
     { kind: 'crash', peers: [4, 5], atMs: 15_000, forMs: 5_000 },
