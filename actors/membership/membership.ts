@@ -51,6 +51,7 @@ export function createMembership(
   const sendJoin = joinSenderOf(core);
   /** The directory came from the member that admitted this peer, and is newer than the log being replayed. */
   let listedByAdmitter = false;
+  let membersEpoch = epochOf(log.describe().term);
 
   const directory = createDirectory(initial);
   const departures = createDepartures(core, () => setMembers(directory.list()));
@@ -107,7 +108,11 @@ export function createMembership(
   }
 
   function setMembers(next: readonly LogMember[]): void {
-    departures.changed(directory.list(), next);
+    // Members that a recovery gave up get no farewell through the log. They would take it for `shoal leave` and
+    // erase their own log, which may hold the only copy of some writes.
+    const epoch = epochOf(log.describe().term);
+    departures.changed(epoch > membersEpoch ? [] : directory.list(), next);
+    membersEpoch = epoch;
     const gone = directory.replace(next);
     for (const peer of gone) core.trace('gossip', 'forgotten', { peer });
     updateNetwork();

@@ -106,7 +106,7 @@ step('machines given up by a recovery stop, or are emptied when they join', asyn
   const [told] = await Promise.all([
     shoal(two, 'start'), start(three, 'join', '10.88.0.21:7443', '--token', token, '--node-ip', 'auto'),
   ]);
-  assert.match(told.stdout, 'stopped: the cluster was recovered without this peer');
+  assert.match(told.stdout, 'stopped: the cluster was recovered without this peer', told.stdout + told.stderr);
   assert.ok(existsSync(join(home(two), 'log')));
   await knowsServer(one, '10.88.0.23');
 });

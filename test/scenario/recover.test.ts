@@ -113,4 +113,23 @@ test('two machines that were given up stop, although they reach each other', () 
   accepted(scene.call(3, 'POST', configMapsPath, configMap('after')), 201);
 });
 
+test('a machine that returns right after a recovery is told that it was given up, so it keeps its log', () => {
+  const scene = createScene(calmPlan(7, 3));
+  const machine = scene.world.machine(1);
+  scene.form();
+  scene.pass(3_000);
+  scene.strike({ kind: 'power', peers: [1], forMs: 21_000 });
+  scene.strike({ kind: 'power', peers: [2], forMs: 3_600_000 });
+  scene.pass(20_000);
+  accepted(scene.call(3, 'POST', recoverPath, {}), 202);
+  machine.leaves = true;
+  scene.pass(1_001);
+  const { peer } = machine.life;
+  const { lastIndex } = peer.log();
+  scene.pass(1_000);
+  accepted(scene.call(3, 'POST', configMapsPath, configMap('after')), 201);
+  scene.until('it stops', () => machine.left, 60_000);
+  assert.is(peer.log().lastIndex, lastIndex);
+});
+
 test.run();
