@@ -18,6 +18,7 @@ import type { Served } from './serving-bench.ts';
 import { once } from 'node:events';
 import { freePort } from '../ports.ts';
 import { createClients } from '../../runtime/http/server.ts';
+import { until as eventually } from '../e2e/cluster.ts';
 
 interface World extends Served {
   /** Answers each request unless it says otherwise. */
@@ -278,10 +279,10 @@ test('who has proved nothing yet can not fill the memory with bodies', async (wo
   for (let n = 0; statuses.length === 0 && n < 400; n += 1) await pause(20);
   assert.ok(statuses.length > 0 && statuses.every((status) => status === 429), statuses.join());
   client.destroy();
-  await pause(50);
   // What they held is given back, and it never was in the way of those who are known.
   assert.is((await http1(world, { method: 'POST', body: part })).status, 200);
-  assert.is((await http1(world, { method: 'POST', body: part, user: null, headers })).status, 200);
+  await eventually('room for an unproven body', () => http1(world, { method: 'POST', body: part, user: null, headers })
+    .then(({ status }) => status === 200, () => false), limits.bodyMsMax / 2);
 });
 
 test('a thousand impersonated groups arrive over both protocols, and uploads get a large window', async (world) => {
