@@ -1,4 +1,4 @@
-// Runs the test files, each in a process of its own, some at a time (a few need the machine for themselves),
+// Runs the test files, alone or in batches, some at a time (a few need the machine for themselves),
 // prints what fails whole and what passes in a line, and ends with `N passed, N failed, N skipped`.
 //
 //     node test/run.ts [--only WORD] [--skip WORD]     WORD: a part of the file's path
@@ -9,6 +9,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { compileCacheDir } from '../runtime/compile-cache.ts';
 import { availableParallelism } from 'node:os';
 import { canIsolate, placeFor } from './isolation.ts';
+import { batchName, batches, nodeArguments } from './batches.ts';
 
 interface Result { passed: number; failed: number; skipped: number; output: string; seconds: number }
 /** `why`: of each file that failed. */
@@ -61,16 +62,17 @@ async function main(): Promise<void> {
 }
 
 async function runAll(files: string[], width: number, total: Total): Promise<void> {
-  const queue = [...files];
+  const queue = batches(files);
   const worker = async (_: unknown, slot: number): Promise<void> => {
-    for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
+    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift()) {
+      const [file] = batch;
       const place = await placeFor(file, readFileSync(file, 'utf8'));
-      const result = await runFile(file, slot, place).finally(place.close);
+      const result = await runFile(batch, slot, place).finally(place.close);
       total.passed += result.passed;
       total.failed += result.failed;
       total.skipped += result.skipped;
-      if (result.failed) total.why.push(reasons(file, result.output));
-      report(file, result);
+      if (result.failed) total.why.push(reasons(batchName(batch), result.output));
+      report(batchName(batch), result);
     }
   };
   await Promise.all(Array.from({ length: width }).map(worker));
@@ -93,12 +95,14 @@ function report(file: string, result: Result): void {
 }
 
 /** `slot`: no other file that starts peers meanwhile has it. */
-function runFile(file: string, slot: number, place): Promise<Result> {
+function runFile(batch: string[], slot: number, place): Promise<Result> {
+  const [file] = batch;
   return new Promise((done) => {
     const started = performance.now();
     const env = [`NODE_COMPILE_CACHE=${compileCacheDir()}`, `SHOAL_TEST_SLOT=${slot}`];
     const [priority, timeoutMs] = isSimulation(file) ? [['nice', '-n', '15'], simulationTimeoutMs] : [[], fileTimeoutMs];
-    const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', file]);
+    const child = place.spawn([...priority, 'env', ...env, process.execPath,
+      '--disable-warning=ExperimentalWarning', ...nodeArguments(batch)]);
     let output = '';
     const take = (data: Buffer): void => { output += data.toString(); };
     child.stdout.on('data', take);
