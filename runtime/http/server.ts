@@ -26,6 +26,7 @@ import { createStreamClients } from './streams/clients.ts';
 import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
 import { createIdleConnections } from './idle.ts';
+import { tendSession } from './sessions.ts';
 
 export interface ServerOptions {
   readonly host: string;
@@ -170,6 +171,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
         socket.on('close', () => connections.delete(socket));
         socket.on('error', () => socket.destroy());
       });
+      secure.on('session', (session) => tendSession(session, callers.isKnown, idleMs));
       secure.on('tlsClientError', () => undefined);
       secure.on('sessionError', () => undefined);
       await new Promise<void>((done, fail) => {
@@ -229,7 +231,6 @@ function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
     shouldUpgradeCallback: isUpgrade, keepAliveTimeout: limits.clientIdleMs,
     maxHeaderSize: limits.requestHeaderBytesMax, maxHeadersCount: 0,
   });
-  secure.on('session', (session) => session.setLocalWindowSize(limits.connectionWindowBytes));
   secure.on('upgrade', (request: IncomingMessage, socket: TLSSocket, head: Buffer) => {
     const exchange = upgradeExchange(request, socket, head);
     serve(exchange, exchange);
