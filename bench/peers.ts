@@ -1,5 +1,8 @@
 // Real peer processes on loopback form one cluster, and its leader is killed. Every survivor must then accept a
 // write and hold every earlier one. PEERS sets their number.
+//
+// Run it without root. As root, every peer loads its own Service rules into the one kernel after each join, and
+// dozens of nft processes starve a small machine.
 
 import { votersFor } from '../cluster/log/voters.ts';
 import { startCluster, until } from '../test/e2e/cluster.ts';
