@@ -3,7 +3,7 @@
 // asked for it; and none comes after the peer has stopped.
 
 import type { SchedulingPolicy } from '../cluster/objects/scheduling-policy.ts';
-import type { RuntimeCall, RuntimeFailure, ContainerFact, SandboxFact, Route } from '../cluster/ports.ts';
+import type { RuntimeCall, RuntimeFailure, ContainerFact, ImageFact, SandboxFact, Route } from '../cluster/ports.ts';
 import type { NodeName, PeerId, Term } from '../cluster/ids.ts';
 import type { HostEventOf, HostPortName, HostPorts } from '../cluster/ports/host.ts';
 import type { Random } from '../cluster/random.ts';
@@ -35,6 +35,7 @@ export type RuntimeResult =
       readonly list?: { readonly sandboxes: readonly SandboxFact[];
         readonly containers: readonly ContainerFact[] };
       readonly usage?: RuntimeUsage;
+      readonly images?: readonly ImageFact[];
     }
   | { readonly ok: false; readonly failure: RuntimeFailure };
 

@@ -17,7 +17,34 @@ export interface UsageCounters {
 export interface RuntimeUsage {
   readonly machine: UsageCounters;
   /** By container id, in any order. */
-  readonly containers: readonly (UsageCounters & { readonly id: string })[];
+  readonly containers: readonly (UsageCounters & { readonly id: string; readonly details?: UsageDetails })[];
+  /** Running sandboxes that have a network of their own. Like `details`, only in a `detailed` reading. */
+  readonly sandboxes?: readonly { readonly id: string; readonly interfaces: readonly InterfaceCounters[] }[];
+}
+
+/** What a container's cgroup counts besides CPU time and the working set. A runtime leaves out what it can't read. */
+export type UsageDetails = {
+  readonly [Name in
+    | 'cpuUserUs' | 'cpuSystemUs' | 'cpuPeriods' | 'cpuThrottledPeriods' | 'cpuThrottledUs'
+    | 'memoryUsageBytes' | 'memoryRssBytes' | 'memoryCacheBytes' | 'pageFaults' | 'majorPageFaults' | 'threads'
+  ]?: number | undefined;
+} & { readonly disks?: readonly DiskCounters[] };
+
+export interface DiskCounters {
+  /** For example `/dev/sda`. */
+  readonly device: string;
+  readonly readBytes: number;
+  readonly writtenBytes: number;
+  readonly reads?: number | undefined;
+  readonly writes?: number | undefined;
+}
+
+export type TrafficCounters = Readonly<Record<'bytes' | 'packets' | 'errors' | 'dropped', number>>;
+
+export interface InterfaceCounters {
+  readonly name: string;
+  readonly receive: TrafficCounters;
+  readonly transmit: TrafficCounters;
 }
 
 export interface Usage {

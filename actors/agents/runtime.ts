@@ -21,7 +21,8 @@ const operations: Readonly<Record<RuntimeCall['call'], string>> = {
   'create-container': 'create_container', 'start-container': 'start_container',
   'stop-container': 'stop_container', 'remove-container': 'remove_container',
   'stop-sandbox': 'stop_podsandbox', 'remove-sandbox': 'remove_podsandbox',
-  list: 'list_containers', usage: 'list_container_stats',
+  list: 'list_containers', usage: 'list_container_stats', 'update-container': 'update_container',
+  'list-images': 'list_images', 'remove-image': 'remove_image',
 };
 
 const buckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

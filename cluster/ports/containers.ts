@@ -47,7 +47,26 @@ export type RuntimeCall =
   /** Completion's `list` holds everything that this peer's labels are on. */
   | { readonly call: 'list' }
   /** Completion's `usage` is what the machine and this peer's running containers have used by now. */
-  | { readonly call: 'usage' };
+  | { readonly call: 'usage'; readonly detailed?: true }
+  /** Changes the cgroup of a created or running container. The completion's `container` has the new `resources`. */
+  | { readonly call: 'update-container'; readonly id: string; readonly resources: ContainerResources }
+  /** The completion's `images` are those that this peer pulled; it may leave out those in use. */
+  | { readonly call: 'list-images' }
+  /** Removes one of those images. Fails if a container uses it. */
+  | { readonly call: 'remove-image'; readonly id: string };
+
+/** A limit of 0 means no limit. */
+export type ContainerResources = Pick<ContainerSpec, 'cpuRequestMilli' | 'cpuLimitMilli' | 'memoryLimitBytes'>;
+
+export interface ImageFact {
+  /** As in `ContainerFact.imageId`. */
+  readonly id: string;
+  /** The references by which pods asked for it. */
+  readonly names: readonly string[];
+  readonly sizeBytes: number;
+  /** When it was last pulled or a container was created from it, on the wall clock. */
+  readonly usedAtMs: number;
+}
 
 export interface PodIdentity { readonly namespace: string; readonly name: string; readonly uid: string }
 
@@ -57,6 +76,8 @@ export interface SandboxSpec {
   readonly attempt: number;
   readonly hostname: string;
   readonly hostNetwork: boolean;
+  /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
+  readonly runtimeHandler?: string;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */
   readonly sysctls?: Readonly<Record<string, string>>;
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number;
@@ -79,6 +100,10 @@ export interface ContainerSpec {
   readonly cpuRequestMilli: number;
   readonly cpuLimitMilli: number;
   readonly memoryLimitBytes: number;
+  /** Its sandbox has a `runtimeHandler`, which applies to it too. */
+  readonly usesSandboxHandler?: true;
+  /** The most processes and threads that it may have. */
+  readonly pidsLimit?: number;
   readonly stdin: boolean;
   readonly tty: boolean;
   /** Its input ends with that of the first who attached to it. */
@@ -123,6 +148,10 @@ export interface ContainerSecurity {
   readonly privileged?: true;
   /** No system call is kept from it. */
   readonly unconfined?: true;
+  /** The absolute path of a seccomp profile on the node, which replaces the runtime's default. */
+  readonly seccompProfile?: string;
+  /** The kubelet asks for a profile only on a host with AppArmor. */
+  readonly appArmor?: 'runtime/default' | 'unconfined' | `localhost/${string}`;
 }
 
 export interface SandboxFact {
@@ -139,6 +168,8 @@ export interface ContainerFact {
   readonly startedAtMs: number; readonly finishedAtMs: number;
   /** What the container wrote to its termination message file, or the runtime's start error. */
   readonly message: string;
+  /** What is in force now. Without it, the container can't be resized. */
+  readonly resources?: ContainerResources;
 }
 
 export interface LogOptions {
@@ -161,6 +192,7 @@ export type ContainersEvent =
       readonly sandbox?: SandboxFact; readonly container?: ContainerFact;
       readonly list?: { readonly sandboxes: readonly SandboxFact[];
         readonly containers: readonly ContainerFact[] };
+      readonly images?: readonly ImageFact[];
       readonly usage?: RuntimeUsage }
   | { readonly type: 'runtime-failed'; readonly op: string; readonly failure: RuntimeFailure }
   /** A container started, exited or went away; may be repeated; may be missed (then `list` tells). */

@@ -6,7 +6,7 @@
 
 import Dockerode from 'dockerode';
 import type {
-  ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
+  ContainerResources, ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
 } from '../../cluster/ports.ts';
 import { sandboxImage } from './image/archive.ts';
 import { withApiVersion } from './docker/api-version.ts';
@@ -16,7 +16,7 @@ import {
 } from './docker/facts.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
-import { imageId, load, pull } from './docker/images.ts';
+import { imageId, load } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
 import type { DockerLog } from './docker/logs.ts';
 import { ConfigProblem, confinement } from './docker/confinement.ts';
@@ -32,6 +32,10 @@ import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
 import type { EngineFiles } from './volumes/node-storage.ts';
 import { allowedScore } from './oom-score.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/cgroup-values.ts';
+import { pullAndRecord, removableImages, removeImage } from './docker/own-images.ts';
+import { openPulledImages } from './pulled-images.ts';
+import type { PulledImages } from './pulled-images.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -72,7 +76,8 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
-  const { owner, hostIP, network = null } = options, machine: Machine = { docker, owner, hostIP, messages, network };
+  const { owner, hostIP, network = null } = options;
+  const machine: Machine = { docker, owner, hostIP, messages, network, pulled: openPulledImages(options.dir) };
   const logs = new Map<string, DockerLog>();
   const watch = watchEngine(machine, options.deliver);
   let closed = false;
@@ -127,13 +132,14 @@ interface Machine {
   readonly owner: string;
   readonly hostIP: string;
   readonly messages: Messages;
+  readonly pulled: PulledImages;
   readonly network: SandboxNetwork | null;
 }
 
 async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
   const { docker } = machine;
   switch (call.call) {
-    case 'pull': return { value: await pull(docker, call.image, call.credentials) };
+    case 'pull': return { value: await pullAndRecord(machine, call.image, call.credentials) };
     case 'image': return { value: await imageId(docker, call.image) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
@@ -143,7 +149,10 @@ async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
     case 'stop-sandbox': return stopSandbox(machine, call.id);
     case 'remove-sandbox': return removeSandbox(machine, call.id);
     case 'list': return list(machine);
-    case 'usage': return { value: '', usage: await dockerUsage(docker, machine.owner) };
+    case 'usage': return { value: '', usage: await dockerUsage(docker, machine.owner, call.detailed) };
+    case 'update-container': return update(machine, call.id, call.resources);
+    case 'list-images': return { value: '', images: await removableImages(machine) };
+    case 'remove-image': return removeImage(machine, call.id).then(() => ({ value: call.id }));
   }
 }
 
@@ -155,10 +164,12 @@ async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done>
   return { value: sandbox.id, sandbox };
 }
 
-async function createContainer({ docker, owner, messages }: Machine, spec: ContainerSpec): Promise<Done> {
+async function createContainer({ docker, owner, messages, pulled }: Machine, spec: ContainerSpec): Promise<Done> {
   const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
   const mount = messages.mount(name, spec);
   const { user, ...confined } = await confinement(docker, spec);
+  const sandbox = spec.usesSandboxHandler ? await docker.getContainer(spec.sandbox).inspect() : null;
+  pulled.used(spec.image);
   const container = await createOrAdopt(docker, {
     name,
     Image: spec.image,
@@ -182,7 +193,7 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
       Mounts: [...(spec.mounts ?? []).map(bindMount), ...mount === null ? [] : [mount]],
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
-      CpuShares: Math.max(2, Math.floor((spec.cpuRequestMilli * 1024) / 1000)),
+      Runtime: sandbox?.HostConfig.Runtime, PidsLimit: spec.pidsLimit,
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },
     },
@@ -190,12 +201,20 @@ async function createContainer({ docker, owner, messages }: Machine, spec: Conta
   return { value: container.id };
 }
 
-function limitsOf({ cpuLimitMilli: cpu, memoryLimitBytes: memory }: ContainerSpec): Dockerode.HostConfig {
+function limitsOf(resources: ContainerResources): Dockerode.HostConfig {
+  const { cpuRequestMilli, cpuLimitMilli: cpu, memoryLimitBytes: memory } = resources;
   return {
-    ...cpu > 0 ? { CpuPeriod: 100_000, CpuQuota: Math.max(1000, cpu * 100) } : {},
+    CpuShares: cpuShares(cpuRequestMilli),
+    ...cpu > 0 ? { CpuPeriod: cpuPeriodUs, CpuQuota: cpuQuotaUs(cpu) } : {},
     // No swap on top of it, as in Kubernetes.
     ...memory > 0 ? { Memory: memory, MemorySwap: memory } : {},
   };
+}
+
+async function update({ docker, messages }: Machine, id: string, resources: ContainerResources): Promise<Done> {
+  const container = docker.getContainer(id);
+  await container.update(limitsOf(resources));
+  return { value: id, container: await messages.factOf(await container.inspect()) };
 }
 
 async function start({ docker, messages }: Machine, id: string): Promise<Done> {

@@ -184,6 +184,15 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
       }
       case 'list': return { value: '', list: list() };
       case 'usage': return { value: '', usage: usage() };
+      case 'update-container': {
+        const container = containers.get(call.id);
+        if (container === undefined) throw new RuntimeError('NotFound', `no such container: ${call.id}`, false);
+        container.update(call.resources);
+        return { value: call.id, container: container.fact() };
+      }
+      // This runtime never pulls an image.
+      case 'list-images': return { value: '', images: [] };
+      case 'remove-image': return { value: call.id };
       default: return unreachable(call);
     }
   }
@@ -192,6 +201,10 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     const id = recordId('sandbox', spec.pod, '', spec.attempt);
     const known = records.sandbox(id);
     if (known !== null && known.stopped !== true) return known;
+    if (spec.runtimeHandler !== undefined) {
+      throw new RuntimeError('CreatePodSandboxError', `no runtime for "${spec.runtimeHandler}" is configured: `
+        + 'the process runtime has no runtime handlers; use a node with Docker', false);
+    }
     // Where pods share the node's address, what a container listens on is there already.
     const hostPort = spec.ports
       .find((port) => port.hostPort > 0 && (prefix !== null || port.hostPort !== port.containerPort));
@@ -229,6 +242,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
       throw refused('the process runtime does not isolate programs: a security context needs Docker '
         + `(${Object.keys(spec.security).join(', ')})`);
     }
+    if (spec.pidsLimit !== undefined) throw refused('the process runtime has no PID limit: unset --container-max-pids');
     if (commandLine(spec, builtins).length === 0) {
       throw refused(`image "${spec.image}" has no entrypoint: the container needs a command`);
     }

@@ -12,8 +12,8 @@ import type { Random } from '../../cluster/random.ts';
 import { unreachable } from '../../cluster/assert.ts';
 import { limits } from '../../cluster/limits.ts';
 import type {
-  ContainerFact, ContainersEvent, ContainersPort, ContainerSpec, RuntimeCall, RuntimeFailure, SandboxFact,
-  SandboxSpec,
+  ContainerFact, ContainerResources, ContainersEvent, ContainersPort, ContainerSpec, RuntimeCall, RuntimeFailure,
+  SandboxFact, SandboxSpec,
 } from '../../cluster/ports.ts';
 import { behaviourOf } from './containers/behaviour.ts';
 import { createSimFlows } from './containers/flows.ts';
@@ -25,6 +25,7 @@ import { usageOf } from './containers/usage.ts';
 import type { SimContainer, SimSandbox } from './containers/host.ts';
 import { answerProbe } from './containers/probes.ts';
 import type { ProbeRequest, ProbeResult } from '../../cluster/ports/probes.ts';
+import { imageFacts, imageId } from './containers/images.ts';
 
 /** Milliseconds, and chances in a thousand. All 0: everything is quick and nothing fails. */
 export interface ContainerFaults {
@@ -134,7 +135,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
   const { draw, strikes } = createFates(options.random.u32());
   const sandboxes = new Map<string, SimSandbox>();
   const containers = new Map<string, SimContainer>();
-  const images = new Set<string>();
+  const images = new Map<string, number>();
   let faults: ContainerFaults = { ...noFaults, ...options.faults };
   let up = true;
   let deliver: ((event: ContainersEvent) => void) | null = null;
@@ -207,8 +208,28 @@ export function createSimHost(options: SimHostOptions): SimHost {
         const running = [...containers.values()].filter(({ state }) => state === 'running');
         return answer({ done: { value: '', usage: usageOf(running, wallMs()) } });
       }
+      case 'update-container': return update(runtimeCall.id, runtimeCall.resources, answer);
+      case 'list-images': return answer({ done: { value: '', images: imageFacts(images) } });
+      case 'remove-image': return removeImage(runtimeCall.id, answer);
       default: return unreachable(runtimeCall);
     }
+  }
+
+  function update(id: string, resources: ContainerResources, answer: Answer): void {
+    const container = containers.get(id);
+    if (container === undefined) {
+      return answer({ failure: { reason: 'NotFound', message: `no such container: ${id}`, retry: false } });
+    }
+    container.resources = resources;
+    answer({ done: { value: id, container: factOf(container) } });
+  }
+
+  function removeImage(id: string, answer: Answer): void {
+    if ([...containers.values()].some((container) => container.imageId === id)) {
+      return answer({ failure: { reason: 'RuntimeUnavailable', message: `image ${id} is in use`, retry: true } });
+    }
+    for (const name of images.keys()) if (imageId(name) === id) images.delete(name);
+    answer({ done: { value: id } });
   }
 
   function pull(image: string, answer: Answer): void {
@@ -218,7 +239,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
         const message = absent ? `manifest for ${image} not found` : 'connection reset by peer';
         return answer({ failure: { reason: 'ErrImagePull', message, retry: true } });
       }
-      images.add(image);
+      images.set(image, wallMs());
       answer({ done: { value: imageId(image) } });
     });
   }
@@ -232,6 +253,10 @@ export function createSimHost(options: SimHostOptions): SimHost {
   function createSandbox(spec: SandboxSpec, answer: Answer): void {
     const id = `sandbox-${spec.pod.uid}-${spec.attempt}`;
     if (!sandboxes.has(id)) {
+      if ((spec.runtimeHandler ?? 'runc') !== 'runc') {
+        const message = `no runtime for "${spec.runtimeHandler}" is configured`;
+        return answer({ failure: { reason: 'CreatePodSandboxError', message, retry: true } });
+      }
       if (strikes('sandbox-fails', id, faults.sandboxFails)) {
         const message = 'failed to set up the network of the sandbox';
         return answer({ failure: { reason: 'CreatePodSandboxError', message, retry: true } });
@@ -257,10 +282,12 @@ export function createSimHost(options: SimHostOptions): SimHost {
       return answer({ failure: { reason: 'CreateContainerError', message, retry: true } });
     }
     if (!containers.has(id)) {
+      const { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes } = spec;
+      images.set(spec.image, wallMs());
       containers.set(id, {
         id, sandbox: spec.sandbox, pod: spec.pod, name: spec.name, attempt: spec.attempt, image: spec.image,
         imageId: imageId(spec.image), state: 'created', exitCode: 0, oomKilled: false, startedAtMs: 0,
-        finishedAtMs: 0, message: '',
+        finishedAtMs: 0, message: '', resources: { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes },
         behaviour: (options.behaviourOf ?? behaviourOf)(spec), output: [], stopping: [], killAtMs: Infinity,
       });
     }
@@ -455,6 +482,5 @@ const silence = 'the runtime does not answer';
 /** How long a program takes to end on SIGTERM. */
 const termMs = 5;
 
-const imageId = (image: string): string => `sha256:${hashText(image).toString(16).padStart(8, '0')}`;
 /** Addresses given out before they come round again: more than a machine has pods. */
 const addressesMax = limits.podsPerNodeMax * 2;

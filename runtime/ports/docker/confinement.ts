@@ -2,6 +2,7 @@
 // not made where its image says that it would, or says it so that nobody can tell.
 // Source: Kubernetes, pkg/kubelet/kuberuntime/security_context.go (verifyRunAsNonRoot; the messages).
 
+import { readFile } from 'node:fs/promises';
 import type Dockerode from 'dockerode';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 
@@ -16,6 +17,7 @@ export async function confinement(
   docker: Dockerode, spec: ContainerSpec,
 ): Promise<Confinement & { readonly user: string }> {
   const { security = {} } = spec, { capabilities, groups, noNewPrivileges, unconfined } = security;
+  const { seccompProfile, appArmor = 'runtime/default' } = security;
   return {
     user: await userOf(docker, spec),
     CapAdd: [...capabilities?.add ?? []], CapDrop: [...capabilities?.drop ?? []],
@@ -24,8 +26,20 @@ export async function confinement(
     SecurityOpt: [
       ...noNewPrivileges === true ? ['no-new-privileges'] : [],
       ...unconfined === true ? ['seccomp=unconfined'] : [],
+      ...seccompProfile === undefined ? [] : [`seccomp=${await readProfile(seccompProfile)}`],
+      ...appArmor === 'runtime/default' ? [] : [`apparmor=${appArmor.replace(/^localhost\//, '')}`],
     ],
   };
+}
+
+/** The engine takes the profile itself, not its path. */
+async function readProfile(path: string): Promise<string> {
+  try {
+    return JSON.stringify(JSON.parse(await readFile(path, 'utf8')));
+  } catch (error) {
+    const reason = error instanceof SyntaxError ? 'it is not valid JSON' : 'the file is missing or unreadable on this node';
+    throw new Error(`cannot load seccomp profile "${path}": ${reason}`, { cause: error });
+  }
 }
 
 async function userOf(docker: Dockerode, spec: ContainerSpec): Promise<string> {

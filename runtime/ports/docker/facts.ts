@@ -4,6 +4,7 @@
 
 import type Dockerode from 'dockerode';
 import type { ContainerFact, PodIdentity, RuntimeFailure, SandboxFact } from '../../../cluster/ports.ts';
+import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
 
 export const label = {
   owner: 'dev.shoal.owner',
@@ -49,6 +50,7 @@ export function sandboxFact(info: Dockerode.ContainerInspectInfo, hostIP: string
 export function containerFact(info: Dockerode.ContainerInspectInfo, said = ''): ContainerFact {
   const labels = info.Config.Labels, { State: state } = info;
   const started = time(state.StartedAt);
+  const { CpuShares: shares = 0, CpuQuota: quota = 0, Memory: memoryLimitBytes = 0 } = info.HostConfig;
   return {
     id: info.Id, sandbox: labels[label.sandbox] ?? '', pod: podOf(labels),
     name: labels[label.container] ?? '', attempt: Number(labels[label.attempt] ?? 0),
@@ -57,6 +59,7 @@ export function containerFact(info: Dockerode.ContainerInspectInfo, said = ''): 
     exitCode: state.ExitCode, oomKilled: state.OOMKilled,
     startedAtMs: started, finishedAtMs: state.Running ? 0 : time(state.FinishedAt),
     message: state.Error === '' ? said : state.Error,
+    resources: { cpuRequestMilli: milliOfShares(shares), cpuLimitMilli: milliOfQuota(quota), memoryLimitBytes },
   };
 }
 

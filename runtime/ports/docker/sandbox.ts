@@ -22,6 +22,7 @@ export interface SandboxHost {
 /** The sandbox image must be loaded already. */
 export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promise<SandboxFact> {
   const name = containerName('POD', spec.pod, spec.attempt);
+  if (spec.runtimeHandler !== undefined) await requireRuntime(host.docker, spec.runtimeHandler);
   if (spec.hostNetwork) await host.network?.settled();
   const ip = spec.hostNetwork ? null : await podAddress(host, name, spec.pod.uid);
   const mode = spec.hostNetwork ? 'host' : ip === null ? 'bridge' : 'none';
@@ -38,6 +39,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       OomScoreAdj: allowedScore(sandboxScore),
       NetworkMode: mode, IpcMode: 'shareable',
       PortBindings: bindings,
+      Runtime: spec.runtimeHandler,
       Sysctls: { ...spec.sysctls },
     },
   });
@@ -51,6 +53,13 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
 export async function observeSandbox(host: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<SandboxFact> {
   const fact = sandboxFact(info, host.hostIP);
   return attach(host, info).then(() => fact, () => ({ ...fact, ip: '', running: false }));
+}
+
+async function requireRuntime(docker: Dockerode, handler: string): Promise<void> {
+  const known = Object.keys((await docker.info() as { Runtimes?: object }).Runtimes ?? {});
+  if (known.includes(handler)) return;
+  throw new Error(`no runtime for "${handler}" is configured; add it to "runtimes" in Docker's daemon.json `
+    + `(this engine has ${known.join(', ')})`);
 }
 
 async function podAddress({ docker, owner, network }: SandboxHost, name: string, uid: string): Promise<string | null> {
@@ -79,7 +88,7 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
   }
 }
 
-function isSandboxProcess(pid: number, id: string): boolean {
+export function isSandboxProcess(pid: number, id: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(id);
   } catch {

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import type { UsageCounters } from '../../../cluster/usage.ts';
 import { send } from '../proc.ts';
 import { claimBase, currentHost } from './cgroup-base.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
 
 export interface GroupLimits {
   readonly cpuRequestMilli: number;
@@ -29,7 +30,6 @@ export interface ControlGroups {
 }
 
 const root = '/sys/fs/cgroup';
-const cpuPeriodUs = 100_000;
 
 /** `name`: of the parent of all groups, unique to this peer on this machine. */
 export function openControlGroups(name: string, warn: (line: string) => void): ControlGroups {
@@ -57,9 +57,12 @@ function versionOne(name: string): ControlGroups {
     create(id, limits) {
       const inMemory = make(memory, id);
       if (limits.memoryLimitBytes > 0) {
-        write(inMemory, 'memory.limit_in_bytes', limits.memoryLimitBytes);
         // Memory and swap together, where the kernel counts swap.
         const both = 'memory.memsw.limit_in_bytes';
+        // The kernel keeps the memory limit at or below this one, so a resize has to raise this one first.
+        const grows = limits.memoryLimitBytes > (number(join(inMemory, both)) ?? Infinity);
+        if (grows) write(inMemory, both, limits.memoryLimitBytes);
+        write(inMemory, 'memory.limit_in_bytes', limits.memoryLimitBytes);
         if (existsSync(join(inMemory, both))) write(inMemory, both, limits.memoryLimitBytes);
       }
       if (cpu === null) return [inMemory];
@@ -166,17 +169,11 @@ function write(dir: string, file: string, value: number | string): void {
   writeFileSync(join(dir, file), String(value));
 }
 
-/** As Kubernetes counts them: 1,024 per core, at least 2. */
-const cpuShares = (milli: number): number =>
-  Math.max(2, Math.min(262_144, Math.floor((milli * 1_024) / 1_000)));
-
 /** The curve of current runc and crun: the least, default and most shares map to weights 1, 100 and 10,000. */
 function cpuWeight(shares: number): number {
   const bits = Math.log2(shares);
   return Math.ceil(10 ** ((bits - 1) * (bits + 126) / 612));
 }
-
-const cpuQuotaUs = (milli: number): number => Math.max(1_000, Math.floor((milli * cpuPeriodUs) / 1_000));
 
 function processes(dir: string): readonly number[] {
   try {

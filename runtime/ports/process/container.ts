@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { join } from 'node:path';
-import type { ContainerFact, RuntimeFailure } from '../../../cluster/ports.ts';
+import type { ContainerFact, ContainerResources, RuntimeFailure } from '../../../cluster/ports.ts';
 import { createSizer } from '../flows/sizer.ts';
 import type { Resize } from '../flows/sizer.ts';
 import type { ControlGroups } from './cgroup.ts';
@@ -48,6 +48,7 @@ export interface ProcessContainer {
   start(place: Place): Promise<void>;
   /** SIGTERM now, SIGKILL after the grace; resolves when it has exited. */
   stop(graceMs: number): Promise<void>;
+  update(resources: ContainerResources): void;
   /** Ends all of it, whatever it takes, and deletes its files. */
   destroy(): Promise<void>;
   /** Looks how it is; for what no event told of. */
@@ -170,13 +171,14 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   function fact(): ContainerFact {
     const life = records.life(record);
     const state = life.state === 'starting' ? 'created' : life.state;
-    const { spec } = record;
+    const { spec } = record, { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes } = spec;
     return {
       id, sandbox: spec.sandbox, pod: spec.pod, name: spec.name, attempt: spec.attempt, image: spec.image,
       imageId: record.imageId, state, exitCode: life.exitCode,
       oomKilled: state === 'exited' && life.exitCode === 137 && groups.oomKills(id) > 0,
       startedAtMs: life.startedAtMs, finishedAtMs: life.finishedAtMs,
       message: state === 'exited' ? lastWords(dir, record, life) : '',
+      resources: { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes },
     };
   }
 
@@ -289,6 +291,13 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     throw new RuntimeError('RuntimeUnavailable', `the process of container ${id} can't be killed`);
   }
 
+  function update(resources: ContainerResources): void {
+    const updated = { ...record, spec: { ...record.spec, ...resources } };
+    if (!hasExited()) groups.create(id, resources);
+    records.saveContainer(updated);
+    record = updated;
+  }
+
   async function destroy(): Promise<void> {
     const { shim } = records.life(record);
     signal('SIGKILL');
@@ -325,7 +334,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   refresh();
   if (!hasExited() && last !== 'created' || last === 'exited' && !collector.done()) beginWatching();
   return {
-    id, record: () => record, fact, start, stop, destroy, refresh, program, logEnded, entry, resize,
+    id, record: () => record, fact, start, stop, update, destroy, refresh, program, logEnded, entry, resize,
     onLog(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);
