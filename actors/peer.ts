@@ -8,6 +8,7 @@ import type { State } from '../cluster/state/state.ts';
 import { createAgents } from './agents/agents.ts';
 import { createHostCalls } from './agents/host.ts';
 import { createRuntimeCalls } from './agents/runtime.ts';
+import type { ShutdownGrace } from './agents/shutdown.ts';
 import { createCallouts } from './core/callouts.ts';
 import { createCore } from './core/core.ts';
 import type { PeerConfig } from './core/core.ts';
@@ -53,6 +54,8 @@ export interface Peer {
   phase(): string;
   /** A planned stop: has another peer lead first, if this one does. `stopped` tells when it is over. */
   retire(): void;
+  /** Like `retire`, for a host that is going down: it stops the pods first. */
+  shutDown(grace: ShutdownGrace): void;
   /** Stops the actors and answers nobody any more; containers go on. */
   stop(reason?: string): void;
 }
@@ -178,6 +181,11 @@ export function createPeer(
     retire() {
       if (stopped) return;
       agents.announceStop(() => replication.retire(() => stop(toldReason)));
+      deferrals.drain();
+    },
+    shutDown(grace) {
+      if (stopped) return;
+      agents.shutDown(grace, () => replication.retire(() => stop(toldReason)));
       deferrals.drain();
     },
     stop: (reason = toldReason) => stop(reason),

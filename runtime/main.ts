@@ -11,7 +11,7 @@ import { nodeName } from '../cluster/ids.ts';
 import { networkConfigObject } from '../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../cluster/log/log.ts';
 import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
-import { createPeer } from '../actors/peer.ts';
+import { createPeer, toldReason } from '../actors/peer.ts';
 import type { Lifecycle, Peer } from '../actors/peer.ts';
 import type { PeerConfig } from '../actors/core/core.ts';
 import { givenUpReason, leftReason, refusedPrefix } from '../actors/membership/departures.ts';
@@ -20,6 +20,8 @@ import { authorityObject, keepAuthority, readAuthority, readTrust, tokenKeysObje
 import { openAudit } from './audit.ts';
 import { installedDescriptions } from './descriptions.ts';
 import { advertised } from './interfaces.ts';
+import { atLevel } from './logging.ts';
+import type { LogLevel } from './logging.ts';
 import { createLoopWatch } from './loop.ts';
 import { initialNetworkConfig, openTraffic } from './network-settings.ts';
 import { countBuffersWithHeap } from './node-flags.ts';
@@ -61,9 +63,10 @@ export interface RunningPeer {
 export async function startPeer(dir: string, given: Settings,
   log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
   countBuffersWithHeap();
+  const warn = atLevel(log, 'warn');
   const schedulingPolicy = await loadSchedulingPolicy(given.schedulerPolicy);
   protectFromOomKiller();
-  const events = createInbox(), audit = openAudit(given.audit, log);
+  const events = createInbox(), audit = openAudit(given.audit, atLevel(log, 'error'));
   const { encryptionKeyFile: keyFile } = given;
   const disk = await openDisk(dir, events.deliver, keyFile === null ? {} : { keyFile });
   const origin = await originOf(dir, given, disk.recovery);
@@ -75,9 +78,9 @@ export async function startPeer(dir: string, given: Settings,
       + `this machine as a new member, run \`shoal reset --dir ${dir}\`, then \`shoal join\` with a name of its own`),
   });
   const flows = createFlowStreams((): ContainersPort => containers);
-  const traffic = await openTraffic(given, network.peerId, log);
+  const traffic = await openTraffic(given, network.peerId, warn);
   const containers = await openContainers({
-    podNetwork: traffic,
+    podNetwork: traffic, endpoint: given.runtimeEndpoint,
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
     hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
   });
@@ -85,7 +88,7 @@ export async function startPeer(dir: string, given: Settings,
   if (containers.files !== undefined) await requireSharedFiles(containers.files, dir);
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
-  if (settings.engine !== null) passBridgeThroughNetfilter(log);
+  if (settings.engine !== null) passBridgeThroughNetfilter(warn);
   const clients = createClients(events.deliver);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
   const dns = createDns({ deliver: events.deliver, log });
@@ -98,8 +101,8 @@ export async function startPeer(dir: string, given: Settings,
     podNetwork: traffic,
     dns, probes, pressure,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
-    volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log }),
-    trace: { event: traceTo(log) }, ...audit === null ? {} : { audit: audit.log },
+    volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
+    trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
   };
   writeFileSync(join(dir, 'pid'), `${process.pid}\n`);
 
@@ -111,10 +114,10 @@ export async function startPeer(dir: string, given: Settings,
   let caughtUp = false;
   const lifecycle = (event: Lifecycle): void => {
     if (event.type === 'durable') return become('member');
-    log(describe(event));
+    atLevel(log, levelOf(event))(describe(event));
     if (event.type === 'caught-up') caughtUp = true;
     if (event.type === 'caught-up' && peer.log().members.length === 2) {
-      log('two machines do not survive a failure, and only one is sure to hold every write; join a third');
+      warn('two machines do not survive a failure, and only one is sure to hold every write; join a third');
     }
     if (event.type !== 'stopped') return;
     if (event.reason === leftReason) become('left');
@@ -129,7 +132,7 @@ export async function startPeer(dir: string, given: Settings,
   };
   const peer: Peer = createPeer(ports, { ...config, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
-    log(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
+    warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }
   const api = createApi({ dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority) });
   events.open((event) => {
@@ -268,19 +271,26 @@ function osImage(): string {
  * With SHOAL_TRACE=area,area or SHOAL_TRACE=all, what the core reports goes to the log, one line each. Why a
  * peer can't join yet is always told, for somebody is waiting for it.
  */
-function traceTo(log: (line: string) => void): Ports['trace']['event'] {
+function traceTo(log: (line: string) => void, isDebug: boolean): Ports['trace']['event'] {
   let told = '';
   const wanted = new Set((process.env['SHOAL_TRACE'] ?? '').split(',').filter((area) => area !== ''));
+  if (isDebug && wanted.size === 0) wanted.add('all');
+  const trace = atLevel(log, isDebug ? 'debug' : 'info'), error = atLevel(log, 'error');
   return (area, what, fields) => {
     if (area === 'join' && what === 'again' && fields['reason'] !== told) {
       told = String(fields['reason']);
-      log(`can't join yet: ${told}; trying again`);
+      atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
     }
-    if (what === 'panicked') log(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
+    if (what === 'panicked') error(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
     if (!wanted.has(area) && !wanted.has('all')) return;
-    log(`${area} ${what} ${
+    trace(`${area} ${what} ${
       Object.entries(fields).map(([key, value]) => `${key}=${String(value)}`).join(' ')}`);
   };
+}
+
+function levelOf(event: Lifecycle): LogLevel {
+  if (event.type === 'stopped') return event.reason === toldReason || event.reason === leftReason ? 'info' : 'error';
+  return event.type === 'isolated' ? 'warn' : 'info';
 }
 
 function describe(event: Exclude<Lifecycle, { type: 'durable' }>): string {

@@ -7,13 +7,14 @@ import {
 import { availableParallelism, hostname, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { hostAddresses } from './interfaces.ts';
+import type { LogSettings } from './logging.ts';
 import type { NetworkConfig } from '../cluster/objects/network-config.ts';
 import type { Thresholds } from '../cluster/ports/pressure.ts';
 
 
-export type RuntimeChoice = 'auto' | 'docker' | 'process';
+export type RuntimeChoice = 'auto' | 'docker' | 'containerd' | 'process';
 
-export interface Settings {
+export interface Settings extends LogSettings {
   readonly name: string;
   /** The node's address, for clients, other peers and node ports. */
   readonly hostIP: string;
@@ -33,6 +34,8 @@ export interface Settings {
   /** Further DNS names and IP addresses for the API's certificate. */
   readonly tlsSans?: readonly string[];
   readonly runtime: RuntimeChoice;
+  /** The path of containerd's socket, if it isn't the usual one. */
+  readonly runtimeEndpoint?: string | undefined;
   /** The Docker engine that its containers ran in last, `20.10.24`: it is waited for. Null: in none. */
   readonly engine: string | null;
   readonly cpuMilli: number;
@@ -40,6 +43,9 @@ export interface Settings {
   /** What these two leave out keeps its default. */
   readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
   readonly evictionHard?: Thresholds | undefined;
+  /** How long pods get when the host shuts down, and the part of it that is kept for critical pods. */
+  readonly shutdownGraceMs?: number | undefined;
+  readonly shutdownCriticalGraceMs?: number | undefined;
   /** Set until the peer's own disk knows that it is a member. */
   readonly join: { readonly address: string; readonly token: string } | null;
   readonly membership: Membership;

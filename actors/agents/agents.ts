@@ -11,6 +11,8 @@ import { createKubelet } from './kubelet/kubelet.ts';
 import type { Kubelet } from './kubelet/kubelet.ts';
 import { agentFactories } from './list.ts';
 import { createRestartNotice } from './restart-notice.ts';
+import { shutDownPods } from './shutdown.ts';
+import type { ShutdownGrace } from './shutdown.ts';
 
 export interface Agents {
   /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
@@ -27,6 +29,8 @@ export interface Agents {
   reviewReadiness(): void;
   /** Tells the cluster that this node is about to stop and will be back. */
   announceStop(done: () => void): void;
+  /** Stops the pods. It announces no restart, so that replicas are replaced without delay. */
+  shutDown(grace: ShutdownGrace, done: () => void): void;
   stop(): void;
 }
 
@@ -58,6 +62,11 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     reviewReadiness,
     start,
     announceStop: notice.announce,
+    shutDown(grace, done) {
+      const pods = kubelet.beginShutdown();
+      reviewReadiness();
+      shutDownPods(services, pods, grace, done);
+    },
     caughtUp() {
       if (!started) return start();
       for (const agent of agents) agent.caughtUp?.();

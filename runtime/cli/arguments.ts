@@ -5,6 +5,7 @@
 
 import { InvalidArgumentError as WrongCall } from 'commander';
 import { isIP, isIPv4 } from 'node:net';
+import { resolve } from 'node:path';
 import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
 
@@ -86,6 +87,12 @@ function hostOf(text: string): string {
   const [, v6, name, port] = /^(?:\[([^\]]+)\]|([^:\s/[\]]+)):(\d+)$/.exec(text) ?? [], host = v6 ?? name;
   if (host !== undefined && Number(port) >= 1 && Number(port) <= portMax) return host;
   throw new WrongCall(`Expected HOST:PORT, such as 192.0.2.1:7443, with a port from 1 to ${portMax}.`);
+}
+
+export function socketPath(text: string): string {
+  const path = text.replace(/^unix:\/\//, '');
+  if (path === '' || path.includes('://')) throw new WrongCall('Expected the path of a Unix socket.');
+  return resolve(path);
 }
 
 /** In milliseconds. */

@@ -4,11 +4,12 @@
 // What always holds: exit code 0 done, 1 failed, 2 called wrongly; of both, one line says why.
 
 import { Command, Option } from 'commander';
+import { logFormats, logLevels } from '../logging.ts';
 import { version } from '../version.ts';
 import { defaultDir } from '../settings.ts';
 import {
   address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
-  peers, port, tlsSans, WrongCall,
+  peers, port, socketPath, tlsSans, WrongCall,
 } from './arguments.ts';
 import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
 import { addCompletion } from './completion.ts';
@@ -56,10 +57,17 @@ function peerFlags(command: Command): Command {
     .option('--memory <quantity>', 'total memory that pods may request, such as 8Gi (default: all)', bytes)
     .option('--system-reserved <list>', 'kept free of pod requests (default: cpu=100m,memory=512Mi)', systemReserved)
     .option('--eviction-hard <list>', 'when to evict pods: "memory.available<500Mi,nodefs.available<5%"', evictionHard)
+    .option('--shutdown-grace-period <duration>',
+      'how long pods may take to stop when the host shuts down; 0s turns this off (default: 90s)', duration)
+    .option('--shutdown-grace-period-critical-pods <duration>',
+      'the part of that time kept for critical pods, which stop last (default: a third)', duration)
+    .addOption(new Option('--log-level <level>', 'the least severe messages to log (default: info)').choices(logLevels))
+    .addOption(new Option('--log-format <format>', 'the format of the log (default: text)').choices(logFormats))
     .option('--encryption-key-file <file>',
       'the keys that encrypt the peer\'s data (default: disk.key in --dir)')
     .addOption(new Option('--runtime <name>', 'the container runtime (default: auto)')
-      .choices(['auto', 'docker', 'process']))
+      .choices(['auto', 'docker', 'containerd', 'process']))
+    .addOption(endpointOption())
     .option('--scheduler-policy <name|file>',
       'how pods are placed while this peer leads: default, best-fit, packing, dot-product, random, or a file')
     .option('--audit-policy-file <file>', 'an audit.k8s.io/v1 Policy that selects the requests to log')
@@ -68,6 +76,11 @@ function peerFlags(command: Command): Command {
       number)
     .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
   return addNetworkFlags(common);
+}
+
+function endpointOption(): Option {
+  return new Option('--container-runtime-endpoint <socket>',
+    'containerd\'s socket (default: /run/containerd/containerd.sock)').argParser(socketPath);
 }
 
 /** Where to find a running peer. */
@@ -138,7 +151,8 @@ program.command('dev').description('run a development cluster of several peers o
   .option('--peers <n>', 'number of peers (default: as many as --dir holds, at least 3)', peers)
   .option('--dir <dir>', 'the directory for the peers\' data', '.shoal')
   .addOption(new Option('--runtime <name>', 'the container runtime').choices(['auto', 'docker',
-    'process']).default('auto'))
+    'containerd', 'process']).default('auto'))
+  .addOption(endpointOption())
   .option('--api-port <port>', 'the first peer\'s API port; the others use the following ports', port, 6_443)
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));

@@ -10,6 +10,8 @@ import { givenUpReason, leftReason } from '../../actors/membership/departures.ts
 import { parseToken } from '../../cluster/join.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { maxSizeMBDefault } from '../audit.ts';
+import { atLevel, createLog } from '../logging.ts';
+import type { LogSettings } from '../logging.ts';
 import { startPeer } from '../main.ts';
 import { defaultSettings, readSettings } from '../settings.ts';
 import type { AuditSettings, RuntimeChoice, Settings } from '../settings.ts';
@@ -18,6 +20,7 @@ import { WrongCall } from './arguments.ts';
 import { prepareToRejoin } from './emptied.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { isOwnAddress, mustBeFree } from './free-port.ts';
+import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
 import { policySetting } from '../scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
@@ -26,7 +29,7 @@ import { chooseAddress, watchAddress } from './node-address.ts';
 import { runningPeer } from './pid.ts';
 import { removePods } from './remove-pods.ts';
 
-export interface StartFlags extends NetworkFlags {
+export interface StartFlags extends LogSettings, NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -40,7 +43,10 @@ export interface StartFlags extends NetworkFlags {
   readonly memory?: number;
   readonly systemReserved?: Settings['systemReserved'];
   readonly evictionHard?: Settings['evictionHard'];
+  readonly shutdownGracePeriod?: number;
+  readonly shutdownGracePeriodCriticalPods?: number;
   readonly runtime?: RuntimeChoice;
+  readonly containerRuntimeEndpoint?: string;
   readonly encryptionKeyFile?: string;
   readonly schedulerPolicy?: string;
   readonly auditPolicyFile?: string;
@@ -59,6 +65,11 @@ export async function start(given: StartFlags): Promise<void> {
 
 export async function join(address: string, given: StartFlags & { readonly token: string }): Promise<void> {
   const flags = { ...given, dir: resolvePath(given.dir) };
+  await run(flags, await prepareJoin(address, flags));
+}
+
+/** Checks the address and the token, and clears away a former membership. Returns the settings to start with. */
+export async function prepareJoin(address: string, flags: StartFlags & { readonly token: string }): Promise<Settings> {
   if (parseToken(flags.token) === null) {
     throw new WrongCall(
       'not a token: expected the form abcdef.0123456789abcdef; get one with `shoal token create` on a member');
@@ -68,15 +79,16 @@ export async function join(address: string, given: StartFlags & { readonly token
   await refuseApiPort(address);
   const isGivenUp = settings.membership === 'member' && await wasGivenUp(flags.dir, settings, address);
   const membership = isGivenUp ? 'given-up' : settings.membership;
-  if (membership === 'none' || membership === 'member') return run(flags, settings);
+  if (membership === 'none' || membership === 'member') return settings;
+  const log = createLog(settings.name, settings);
   if (membership === 'given-up') {
-    console.log(`${settings.name}: ${givenUpReason}; erasing its old state to join as a new member`);
+    log(`${givenUpReason}; erasing its old state to join as a new member`);
   }
-  return run(flags, await prepareToRejoin(flags.dir, { ...settings, membership }, console.log));
+  return prepareToRejoin(flags.dir, { ...settings, membership }, settings.logFormat === 'json' ? log : console.log);
 }
 
 /** Defaults, then what the directory keeps, then flags. */
-async function merged(flags: StartFlags, through: Settings['join']): Promise<Settings> {
+export async function merged(flags: StartFlags, through: Settings['join']): Promise<Settings> {
   const stored = readSettings(flags.dir), known = stored ?? defaultSettings();
   // An earlier attempt to join may have detected the address that leads somewhere else.
   const detectsAgain = through !== null && known.hostIPSource === 'detected';
@@ -96,7 +108,12 @@ async function merged(flags: StartFlags, through: Settings['join']): Promise<Set
     memoryBytes: flags.memory ?? known.memoryBytes,
     systemReserved: flags.systemReserved ?? known.systemReserved,
     evictionHard: flags.evictionHard ?? known.evictionHard,
+    shutdownGraceMs: flags.shutdownGracePeriod ?? known.shutdownGraceMs,
+    shutdownCriticalGraceMs: flags.shutdownGracePeriodCriticalPods ?? known.shutdownCriticalGraceMs,
+    logLevel: flags.logLevel ?? known.logLevel,
+    logFormat: flags.logFormat ?? known.logFormat,
     runtime: flags.runtime ?? known.runtime,
+    runtimeEndpoint: flags.containerRuntimeEndpoint ?? known.runtimeEndpoint,
     engine: known.engine,
     network: networkSettings(flags, known, through !== null),
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
@@ -139,11 +156,12 @@ function auditOf(flags: StartFlags, known: AuditSettings | null): AuditSettings 
 }
 
 async function run(flags: StartFlags, settings: Settings): Promise<void> {
+  const grace = shutdownGrace(settings);
   mkdirSync(flags.dir, { recursive: true, mode: 0o700 });
   refuseTwice(flags.dir);
   // Now, while nobody waits for this peer: one that is killed would keep nothing.
   flushCompileCache();
-  const log = (line: string): void => console.log(`${settings.name}: ${line}`);
+  const log = createLog(settings.name, settings);
   // Its last process may have ended before it had cleaned up.
   if (settings.membership === 'left') await cleanUpAfterLeaving(flags.dir, log);
   // Before anybody lets it in: a member that can't serve would stay behind.
@@ -159,7 +177,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   const running = await startPeer(flags.dir, settings, log, address.problem);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     // An engine that is down has been reported already.
-    reportAbandoned(withApiVersion(new Dockerode()), running.id, log).catch(() => undefined);
+    reportAbandoned(withApiVersion(new Dockerode()), running.id, atLevel(log, 'warn')).catch(() => undefined);
   }
   log(`peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
@@ -171,14 +189,20 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   const moved = address.changed.then(() => movedReason);
   const why = await Promise.race([running.ended, unserved, moved, signalled(), ...parent ? [orphaned()] : []]);
   // A peer that stopped by itself has said why.
-  if (why !== null && running.peer.phase() !== 'stopped') log(why);
+  if (why !== null && running.peer.phase() !== 'stopped') atLevel(log, why === movedReason ? 'warn' : 'error')(why);
+  const stopsPods = why === null && grace !== null && await isHostShuttingDown();
+  if (stopsPods) {
+    log('the host is shutting down; stopping its pods');
+    running.peer.shutDown(grace);
+    await running.ended;
+  }
   await running.close();
   // A peer that has left, or that nobody looks after any more, leaves nothing behind.
   if (why === leftReason) await cleanUpAfterLeaving(flags.dir, log);
   if (why === orphan || why === givenUpReason) await removePods(flags.dir, log);
   if (why === givenUpReason) log('its log is kept until you run `shoal join` with a new token, or `shoal reset`');
   if (why === movedReason) restart(flags.dir);
-  log(why === null ? 'stopped; its pods keep running, and `shoal start` picks them up again' : 'stopped');
+  log(why === null && !stopsPods ? 'stopped; its pods keep running, and `shoal start` picks them up again' : 'stopped');
   process.exitCode = why === null || why === leftReason || why === givenUpReason ? 0 : 1;
   // Libraries may hold sockets that nobody waits for any more.
   process.exit();

@@ -16,6 +16,7 @@ import { dockerStorage, processStorage } from './runtime-storage.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
+  readonly endpoint?: string | undefined;
   /** The Docker engine that this peer's containers ran in last; null: in none. */
   readonly engine: string | null;
   /** The runtime's home. */

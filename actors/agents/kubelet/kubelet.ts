@@ -57,6 +57,8 @@ export interface Kubelet {
   /** What this machine and its pods use. */
   readonly usage: Pick<UsageMeter, 'measure'>;
   figures(): KubeletFigures;
+  /** Makes the node NotReady and starts no more pods. Returns those that it has. */
+  beginShutdown(): readonly PodActor[];
   /** Ends the actors. The containers go on. */
   stop(): void;
 }
@@ -84,6 +86,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   const isStale = (): boolean => services.isStale?.() === true;
   /** Adoption was on a stale state. Other pods, and all cleanup, wait for the first list after it has caught up. */
   let postponed = false;
+  let shuttingDown = false;
 
   // ── what the runtime has ─────────────────────────────────────────────────────────────────────────────
 
@@ -143,6 +146,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   // ── pods ─────────────────────────────────────────────────────────────────────────────────────────────
 
   function run(pod: Pod, found: Inventory): void {
+    if (shuttingDown) return;
     const { uid } = pod.metadata;
     // One that was taken before, or is over or leaving, is not judged again.
     const isNew = pod.status?.startTime === undefined && found.containers.length === 0 && !isEnded(pod)
@@ -251,7 +255,12 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     },
     changes: changed,
     fact,
+    beginShutdown() {
+      shuttingDown = true;
+      return [...pods.values()];
+    },
     ready() {
+      if (shuttingDown) return { ready: false, reason: 'node is shutting down' };
       if (!up) return { ready: false, reason: `the container runtime is down: ${health}` };
       if (isStale() || postponed) return { ready: false, reason: 'the peer has not caught up with the cluster yet' };
       if (!adopted) return { ready: false, reason: 'the container runtime has not listed its containers yet' };

@@ -38,6 +38,8 @@ export interface PodActor {
   removed(): void;
   /** Stops its containers within `graceMs` and fails the pod. */
   evict(verdict: Verdict, graceMs: number): void;
+  /** Stops its containers within `graceMs`, until the peer restarts. */
+  shutDown(graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */
   referencesChanged(): void;
   gone(type: 'container-gone' | 'sandbox-gone', id: string): void;
@@ -83,12 +85,15 @@ export function createPodActor(
     reporter.touch();
   }
 
+  const unready: PodView['container'] = (container) => ({ ...containers.view(container), ready: false });
+
   function view(): PodView {
     const snapshot = machine.snapshot();
     const { verdict, initIndex, sandboxError } = snapshot.context;
     const ended = snapshot.status === 'done';
     return {
-      facts, verdict, sandboxError, ended, container: containers.view,
+      facts, verdict, sandboxError, ended,
+      container: snapshot.matches({ active: 'shuttingDown' }) ? unready : containers.view,
       stopped: ended || snapshot.matches('stopped'),
       initializing: snapshot.matches({ active: { sandboxed: 'initializing' } }),
       initialized: initIndex >= initContainersOf(facts.pod).length,
@@ -122,6 +127,7 @@ export function createPodActor(
       });
     },
     evict: (why, graceMs) => handle(() => machine.send({ type: 'evicted', verdict: why, graceMs })),
+    shutDown: (graceMs) => handle(() => machine.send({ type: 'node.shutdown', graceMs })),
     referencesChanged() {
       const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
       if (isWaiting) handle(() => {});

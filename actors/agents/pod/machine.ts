@@ -32,6 +32,7 @@ export type PodMachineEvent =
   | { readonly type: 'admitted' }
   | { readonly type: 'rejected'; readonly verdict: Verdict }
   | { readonly type: 'evicted'; readonly verdict: Verdict; readonly graceMs: number }
+  | { readonly type: 'node.shutdown'; readonly graceMs: number }
   | { readonly type: 'pod.updated' | 'pod.deleted' | 'sandbox.died' | 'deadline.exceeded' }
   | { readonly type: 'facts.changed' | 'runtime.up' }
   | CallEvent;
@@ -120,7 +121,7 @@ export const podMachine = setup({
       const { nowMs } = context.deps.time();
       // Even a forced deletion leaves a second, so that programs can flush their data.
       const ownMs = Math.max(graceEndMs(context), context.deps.facts.removed ? nowMs + 1000 : 0);
-      const evictionMs = event.type === 'evicted' ? nowMs + event.graceMs : Infinity;
+      const evictionMs = 'graceMs' in event ? nowMs + event.graceMs : Infinity;
       return { killAtMs: Math.min(context.killAtMs, ownMs, evictionMs) };
     }),
     stopContainers: ({ context }) =>
@@ -162,6 +163,7 @@ export const podMachine = setup({
       on: {
         'pod.updated': { actions: 'startDeadlineTimer' },
         'pod.deleted': 'terminating',
+        'node.shutdown': '.shuttingDown',
         evicted: { target: 'terminating', actions: 'failWithVerdict' },
         'deadline.exceeded': { target: 'terminating', actions: 'failForDeadline' },
       },
@@ -209,6 +211,15 @@ export const podMachine = setup({
             running: repeating(['removeGarbage', 'startAppContainers']),
           },
         },
+        // Stops the containers without failing the pod. The peer starts them again after the reboot.
+        shuttingDown: {
+          entry: ['limitGrace', 'stopContainers'],
+          initial: 'containers',
+          states: {
+            containers: { always: { guard: 'onlySidecarsLeft', target: 'sidecars' } },
+            sidecars: repeating('stopLastSidecar'),
+          },
+        },
         // Clears away a dead or half-made sandbox. Volumes keep their contents.
         resetting: {
           initial: 'stopping',
@@ -231,6 +242,7 @@ export const podMachine = setup({
       on: {
         'pod.deleted': { actions: ['limitGrace', 'stopContainers'] },
         evicted: { actions: ['limitGrace', 'stopContainers'] },
+        'node.shutdown': { actions: ['limitGrace', 'stopContainers'] },
       },
       initial: 'containers',
       states: {

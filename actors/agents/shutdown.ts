@@ -1,0 +1,58 @@
+// Graceful node shutdown: stops the ordinary pods, then the critical ones, before the host goes down.
+// Unlike in Kubernetes, a pod that can restart doesn't fail. It runs again after a reboot, with its data.
+
+import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
+import { podsOnNode } from '../../cluster/state/query.ts';
+import { isEnded } from '../../cluster/objects/pod-state.ts';
+import type { PeerServices } from '../services.ts';
+import type { PodActor } from './kubelet/pod-actor.ts';
+import { containersOf } from './pod/context.ts';
+import type { Verdict } from './pod/context.ts';
+import { isCritical } from './pressure/conditions.ts';
+
+/** The longest grace period that each group of pods gets. */
+export interface ShutdownGrace {
+  readonly ordinaryMs: number;
+  readonly criticalMs: number;
+}
+
+const terminated: Verdict = {
+  reason: 'Terminated', message: 'Pod was terminated in response to imminent node shutdown.', disruption: true,
+};
+
+/** Calls `done` once the pods have stopped and the cluster knows it, or the time for that has run out. */
+export function shutDownPods(
+  services: PeerServices, pods: readonly PodActor[], grace: ShutdownGrace, done: () => void,
+): void {
+  function waitUntil(condition: () => boolean, leftMs: number, next: () => void): void {
+    if (condition() || leftMs <= 0) return next();
+    const { pollMs } = shutdownLimits;
+    services.clock.setTimeout(() => waitUntil(condition, leftMs - pollMs, next), pollMs);
+  }
+
+  function stopGroup(group: readonly PodActor[], graceMs: number, next: () => void): void {
+    for (const actor of group) {
+      const hasRun = actor.context().containers.length > 0;
+      if (actor.pod().spec.restartPolicy === 'Never' && hasRun) actor.evict(terminated, graceMs);
+      else actor.shutDown(graceMs);
+    }
+    waitUntil(() => group.every(hasStopped), graceMs + shutdownLimits.killMs, next);
+  }
+
+  const ordinary = pods.filter((actor) => !isCritical(actor.pod()));
+  const critical = pods.filter((actor) => isCritical(actor.pod()));
+  const isReported = (): boolean => podsOnNode(services.state(), services.self.name).every(looksStopped);
+  const awaitReports = (): void => waitUntil(isReported, shutdownLimits.reportMs, done);
+  stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
+}
+
+function hasStopped(actor: PodActor): boolean {
+  const view = actor.view();
+  return view.stopped || containersOf(actor.pod()).every(({ name }) => view.container(name).stopped);
+}
+
+function looksStopped(pod: Pod): boolean {
+  if (pod.spec.restartPolicy === 'Never') return isEnded(pod);
+  return (pod.status?.containerStatuses ?? []).every(({ state }) => state?.running === undefined);
+}
