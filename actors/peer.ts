@@ -125,6 +125,7 @@ export function createPeer(
     },
     caughtUp() {
       advance('caught-up');
+      replication.timeline.caughtUp();
       membership.joining.stop();
       agents.caughtUp();
     },

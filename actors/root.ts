@@ -62,7 +62,9 @@ export function startRoot<Machine extends AnyStateMachine>(
     error: (error: unknown) => {
       failure = { error };
     },
+    complete: () => options.clock.actors?.delete(actor),
   });
+  options.clock.actors?.add(actor);
   const tell = options.clock.seen === undefined ? null : toldOf(options.clock.seen, id);
   if (tell !== null) actor.subscribe({ next: (is) => tell(stateOf(is)), complete: () => tell(null) });
   actor.start();

@@ -59,6 +59,10 @@ export type PeerMessage =
   | { readonly kind: 'flow-credit'; readonly flow: string; readonly bytes: number }
   /** From either side: it is not wanted any more, or it is not known here (any more). */
   | { readonly kind: 'flow-close'; readonly flow: string }
+  /** Asks for the statecharts of some actors. Older peers drop it, and the query times out. */
+  | { readonly kind: 'actors-ask'; readonly id: string; readonly selectors: readonly string[] }
+  /** `report` is an ActorReport as JSON. */
+  | { readonly kind: 'actors-reply'; readonly id: string; readonly report: string }
   /** What does your machine use, and, if `pods`, what do the pods on it? */
   | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean }
   /** Null: it could not be measured. */

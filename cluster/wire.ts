@@ -14,6 +14,7 @@ import { nodeName, revision } from './ids.ts';
 import type { ObjectKey } from './ids.ts';
 import { assert, unreachable } from './assert.ts';
 import { limits } from './limits.ts';
+import { dashboardLimits } from './limits/dashboard.ts';
 import { cut, pack, packOwn, unpack } from './wire/codec.ts';
 import type { Plain } from './wire/codec.ts';
 import { Fields, guarded, isRefusal, malformed } from './wire/fields.ts';
@@ -82,7 +83,7 @@ function decode<T>(
 const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
-  'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply',
+  'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -111,6 +112,8 @@ function packMessage(m: PeerMessage): Plain {
     case 'flow-output': return [kind, m.flow, m.sequence, packOutput(m.output)];
     case 'flow-credit': return [kind, m.flow, m.bytes];
     case 'flow-close': return [kind, m.flow];
+    case 'actors-ask': return [kind, m.id, m.selectors];
+    case 'actors-reply': return [kind, m.id, m.report];
     case 'usage-ask': return [kind, m.id, m.pods];
     case 'usage-reply': return [kind, m.id, m.usage === null ? null : packUsage(m.usage)];
     default: return unreachable(m);
@@ -169,6 +172,14 @@ function readMessage(fields: Fields): PeerMessage {
       };
     case 'flow-credit': return { kind, flow: readFlow(fields), bytes: fields.integer('bytes') };
     case 'flow-close': return { kind, flow: readFlow(fields) };
+    case 'actors-ask':
+      return {
+        kind, id: readStream(fields),
+        selectors: fields.list('selectors', dashboardLimits.selectorsMax,
+          (items) => items.text('selector', dashboardLimits.selectorCharsMax)),
+      };
+    case 'actors-reply':
+      return { kind, id: readStream(fields), report: fields.text('report', dashboardLimits.actorReportCharsMax) };
     case 'usage-ask': return { kind, id: fields.integer('id'), pods: fields.flag('pods') };
     case 'usage-reply':
       return { kind, id: fields.integer('id'), usage: fields.orNull((f) => whole(f, readUsage)) };

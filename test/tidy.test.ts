@@ -13,7 +13,7 @@ interface Source { readonly path: string; readonly text: string; readonly code: 
 
 const folders = ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'];
 const sources: readonly Source[] = folders.flatMap((folder) =>
-  globSync(`${folder}/**/*.ts`)).sort().map(read);
+  globSync(`${folder}/**/*.{ts,tsx}`)).sort().map(read);
 const core = sources.filter((source) => /^(cluster|actors)\//.test(source.path));
 
 /** Which folders each folder may import from. */
@@ -39,7 +39,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 const entries = [/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|differential)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
-  /^sim\/page\/client\/main\.ts$/,
+  /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
   /\.test\.ts$/];
 

@@ -1,6 +1,7 @@
 // What the parts of a peer share: ports, clock, state, and the rule that a callback is an event of its own.
 // What always holds: `deferred` work runs after the event that caused it, in the order it was deferred.
 
+import type { AnyActorRef } from 'xstate';
 import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
 import type { Descriptions } from '../../cluster/protocol/request.ts';
 import { fromU32 } from '../../cluster/random.ts';
@@ -54,6 +55,8 @@ export interface ActorClock {
   clearTimeout(id: unknown): void;
   /** Whoever looks on: told of each state that an actor on this clock comes to, null for its end. */
   readonly seen?: (id: string, state: string | null) => void;
+  /** The root actors that are running on this clock. */
+  readonly actors?: Set<AnyActorRef>;
 }
 
 /** What a machine offers to pods; the disk where its size is known. */
@@ -94,6 +97,8 @@ export interface Core {
   /** Grows with every start of this peer; durable before anything is sent. */
   readonly incarnation: number;
   readonly runs: Runs;
+  /** This peer's running root actors, for inspection. */
+  readonly actors?: ReadonlySet<AnyActorRef> | undefined;
   state: State;
   /** Runs after the current event, before the next. */
   defer(work: () => void): void;
@@ -109,7 +114,7 @@ export function createCore(ports: Ports, config: PeerConfig, state: State, incar
   const timers = createTimers(ports), deferrals = createDeferrals();
   const core: Core = {
     ports, once: ports.once ?? alone, config, incarnation, state, runs: createRuns(ports.disk),
-    self: ports.network.self, random: randomOf(ports),
+    self: ports.network.self, random: randomOf(ports), actors: timers.actorClock.actors,
     defer: deferrals.defer, arm: timers.arm, disarm: timers.disarm,
     // The core counts whole milliseconds, on every clock.
     now: () => Math.floor(ports.clock.nowMs()),
@@ -145,6 +150,7 @@ function createTimers(ports: Ports): Timers {
       work?.();
     },
     actorClock: {
+      actors: new Set(),
       setTimeout(fn, ms) {
         const key = `actor/${(next += 1)}`;
         arm(key, ms, () => fn());

@@ -27,6 +27,8 @@ import { createSpread } from './spread.ts';
 import type { Spread, SpreadHooks } from './spread.ts';
 import { peerStatus, unreachableVoters } from './status.ts';
 import type { PeerStatus } from './status.ts';
+import { createTimeline } from './timeline.ts';
+import type { Timeline } from './timeline.ts';
 
 export type ReplicationMessage = Extract<PeerMessage,
   { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' }>;
@@ -36,6 +38,7 @@ export interface Replication {
   readonly gossip: Pick<Spread, 'liveness' | 'live' | 'heldBy' | 'ask' | 'beatNow'>;
   readonly commands: Pick<Commands, 'submit'>;
   readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;
+  readonly timeline: Pick<Timeline, 'entries' | 'caughtUp'>;
   start(): void;
   /** The cluster admitted this peer at or before this entry. */
   admitted(at: Index, inTerm: Term): void;
@@ -94,6 +97,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   let target: PeerId | null = null;
   let leaderHeardMs: number | null = null;
 
+  const timeline = createTimeline(core);
   const lag = createLagTracker();
   const consensus = createConsensus(core, recovery.log, {
     send,
@@ -119,7 +123,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   });
   const spread = createSpread(core, consensus, {
     send,
-    liveness(peer) {
+    liveness(peer, status) {
+      timeline.liveness(peer, status);
       reviewTarget();
       hooks.membership().liveness();
       hooks.liveness(peer);
@@ -182,6 +187,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
 
   function setTarget(leader: PeerId | null): void {
     target = leader;
+    timeline.leader(leader, view.term);
     commands.leaderChanged(leader);
     reads.leaderChanged(leader);
   }
@@ -228,7 +234,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   return {
-    log: consensus, gossip: spread, commands, reads, heardFrom, confirmed, ageMs,
+    log: consensus, gossip: spread, commands, reads, timeline, heardFrom, confirmed, ageMs,
     start() {
       // The log must know when this peer joined before it reports any configuration.
       consensus.joined(recovery.facts[joinedFact]);
@@ -242,6 +248,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     },
     setMembers(members) {
       lag.retain(members);
+      timeline.members(members);
       spread.members(members);
       reviewTarget();
     },

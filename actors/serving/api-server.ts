@@ -12,6 +12,9 @@ import type { Membership } from '../membership/membership.ts';
 import type { Replication } from '../replication/replication.ts';
 import type { PeerStatus } from '../replication/status.ts';
 import { createAdmin } from './admin.ts';
+import { createActorQueries } from './dashboard/actor-queries.ts';
+import type { ActorQueries } from './dashboard/actor-queries.ts';
+import { createDashboardRoutes } from './dashboard/routes.ts';
 import { createFlows } from './flows.ts';
 import type { Flows } from './flows.ts';
 import { metricsPage } from './metrics.ts';
@@ -30,6 +33,7 @@ import { createWatches } from './watches.ts';
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
   readonly flows: Pick<Flows, 'message' | 'container'>;
+  readonly actors: Pick<ActorQueries, 'message'>;
   readonly usages: Pick<Usages, 'message' | 'find'>;
   readonly proxies: Pick<Proxies, 'event'>;
   client(event: ClientsEvent): void;
@@ -66,6 +70,8 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const proxies = createProxies(core, { ended, began: (id) => serving.began(id) });
   const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
   const figures = createRequestFigures(core);
+  const actors = createActorQueries(core);
+  const dashboard = createDashboardRoutes(core, { status, actors, timeline: replication.timeline.entries });
   const admin = createAdmin(core, {
     status,
     members: membership.list,
@@ -78,7 +84,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   });
   const serving: Serving = createServing(core, {
     figures, callouts, proxies, commands, reads, watches, streams, flows, usages, readiness,
-    own: admin,
+    own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () => metricsPage(core, {
       status,
       requests: figures.families,
@@ -103,7 +109,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   }
 
   return {
-    logs: streams, flows, usages, proxies, status,
+    logs: streams, actors, flows, usages, proxies, status,
     client: serving.event,
     applied(applied) {
       if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));

@@ -1,6 +1,7 @@
 // What a scenario run reports. This is also its JSON output. Times are simulated seconds since the run began.
 
 import type { FaultAction } from '../scenario/faults.ts';
+import type { Interval, Sample } from '../../sdk/rehearsal.ts';
 
 export interface ScenarioResult {
   readonly name: string;
@@ -23,7 +24,7 @@ export interface ScenarioResult {
   readonly trace: string;
 }
 
-export interface Interval { readonly from: number; readonly to: number }
+export type { Interval, Sample };
 
 export interface FaultResult extends Interval {
   readonly action: FaultAction;
@@ -32,9 +33,6 @@ export interface FaultResult extends Interval {
 }
 
 export interface ExpectationResult { readonly expected: string; readonly actual: string; readonly passed: boolean }
-
-/** Holds from `at` until the next sample. */
-export interface Sample { readonly at: number; readonly ready: number; readonly desired: number }
 
 export interface ApplicationResult {
   readonly namespace: string;

@@ -161,6 +161,8 @@ const samples: readonly PeerMessage[] = [
   { kind: 'flow-credit', flow: '7/3/0', bytes: 32_768 },
   { kind: 'flow-close', flow: '7/3/0' },
   { kind: 'usage-ask', id: 7, pods: true },
+  { kind: 'actors-ask', id: '3/7', selectors: ['scheduler', 'controllers/'] },
+  { kind: 'actors-reply', id: '3/7', report: '{"actors":[]}' },
   { kind: 'usage-reply', id: 7, usage: null },
   {
     kind: 'usage-reply', id: 7, usage: {

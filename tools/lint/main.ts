@@ -5,7 +5,7 @@ import { globSync } from 'node:fs';
 import { releasedFiles } from '../released-files.ts';
 
 const exempt = new Set(releasedFiles().map(({ current }) => current));
-const files = globSync('{actors,bench,cluster,examples,runtime,sdk,sim,test,tools}/**/*.{ts,js,mjs,cjs}')
+const files = globSync('{actors,bench,cluster,examples,runtime,sdk,sim,test,tools}/**/*.{ts,tsx,js,mjs,cjs}')
   .filter((path) => !exempt.has(path));
 const { status, error } = spawnSync('node_modules/.bin/oxlint', [...process.argv.slice(2), ...files], { stdio: 'inherit' });
 if (error !== undefined) throw error;

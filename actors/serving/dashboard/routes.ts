@@ -1,0 +1,142 @@
+// Serves /shoal/v1/dashboard/. Each answer holds only what the user's roles let them read, and comes from local
+// state, so that it needs no quorum.
+
+import { authorize } from '../../../cluster/api/access/authorize.ts';
+import { forbid } from '../../../cluster/api/access/forbid.ts';
+import { parseQuery } from '../../../cluster/api/model/query.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import type { ResourceName } from '../../../cluster/ids.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Overview, TimelineEntry } from '../../../cluster/protocol/dashboard.ts';
+import type { ApiRequest, ApiResponse, UserInfo } from '../../../cluster/protocol/request.ts';
+import {
+  failure, isProblem, methodNotAllowed, noSuchPath, problemResponse,
+} from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { Core } from '../../core/core.ts';
+import { nodeOf } from '../../replication/member-nodes.ts';
+import type { PeerStatus } from '../../replication/status.ts';
+import type { ActorQueries } from './actor-queries.ts';
+import { eventsOf } from './events.ts';
+import { nodesOf, serversOf } from './nodes.ts';
+import { workloadsOf } from './workloads.ts';
+import type { MayList } from './workloads.ts';
+
+export interface DashboardSources {
+  status(): PeerStatus;
+  timeline(): readonly TimelineEntry[];
+  readonly actors: Pick<ActorQueries, 'ask'>;
+}
+
+type Respond = (response: ApiResponse) => void;
+
+const prefix = '/shoal/v1/dashboard/';
+/** The actors of a node whose ids name no object. */
+const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/'];
+
+/** Returns a handler that says whether the request was for the dashboard. */
+export function createDashboardRoutes(
+  core: Core, sources: DashboardSources,
+): (request: ApiRequest, respond: Respond) => boolean {
+  function route({ method, path, query: text, user }: ApiRequest, respond: Respond): void {
+    if (method !== 'GET') return respond(problemResponse(methodNotAllowed()));
+    const query = parseQuery(text);
+    if (isProblem(query)) return respond(problemResponse(query));
+    const { namespace = '', name = '', kind = '', revision = '' } = Object.fromEntries(query);
+    if (namespace.includes('/') || name.includes('/')) {
+      return respond(failure(400, 'BadRequest', 'a namespace or name may not contain "/"'));
+    }
+    const unless = (refusal: Problem | null, serve: () => void): void =>
+      (refusal === null ? serve() : respond(problemResponse(refusal)));
+
+    switch (path.slice(prefix.length)) {
+      case 'overview':
+        return respond(json(JSON.stringify(overview(user, namespace, revision))));
+      case 'events':
+        return unless(refused(user, 'list', resources.events, namespace),
+          () => respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))));
+      case 'pod-actors':
+        return unless(refused(user, 'get', resources.pods, namespace, name), () => podActors(namespace, name, respond));
+      case 'node-actors':
+        return unless(refused(user, 'get', resources.nodes, '', name), () => actorsOn(name, nodeAgents, respond));
+      case 'node-lifecycle':
+        return unless(refused(user, 'get', resources.nodes, '', name), () => nodeLifecycle(name, respond));
+      case 'controllers':
+        return unless(refused(user, 'list', resources.nodes, ''), () => leaderActors(['scheduler', 'controllers/'], respond));
+      default:
+        return respond(problemResponse(noSuchPath()));
+    }
+  }
+
+  function refused(user: UserInfo, verb: string, of: ResourceName, namespace: string, name = ''): Problem | null {
+    const [group = '', resource = ''] = of.replace(/^core\//, '/').split('/');
+    const attributes = { verb, group, version: 'v1', resource, subresource: '', namespace, name };
+    const { allowed, reason } = authorize(attributes, user, core.state);
+    return allowed ? null : forbid(attributes, user, reason);
+  }
+
+  function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
+    const { state } = core;
+    const { name: peer, quorum, term, survives, members, problems } = sources.status();
+    const mayList: MayList = (resource, within) => refused(user, 'list', resource, within) === null;
+    const cluster = !mayList(resources.nodes, '') ? null : {
+      term, survives,
+      nodes: nodesOf(state, members),
+      problems: problems.map(({ message }) => message),
+      timeline: sources.timeline(),
+    };
+    return {
+      peer, quorum, cluster,
+      user: user.name,
+      nowMs: core.ports.clock.wallMs(),
+      servers: serversOf(state, members),
+      revision: state.revision,
+      workloads: knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList),
+    };
+  }
+
+  function podActors(namespace: string, name: string, respond: Respond): void {
+    const pod = get<Pod>(core.state, objectKey(resources.pods, namespace, name));
+    if (pod === null) return respond(failure(404, 'NotFound', `pods "${name}" not found`));
+    if (!pod.spec.nodeName) return respond(failure(404, 'NotFound', 'the pod has no actor until it is scheduled'));
+    actorsOn(pod.spec.nodeName, ['pod', 'container', 'volumes'].map((kind) => `${kind}/${namespace}/${name}/`), respond);
+  }
+
+  function nodeLifecycle(name: string, respond: Respond): void {
+    if (nodeOf(core.state, name) === null) respond(failure(404, 'NotFound', `nodes "${name}" not found`));
+    else leaderActors([`nodes/${name}`], respond);
+  }
+
+  function leaderActors(selectors: readonly string[], respond: Respond): void {
+    const leader = sources.status().members.find((member) => member.leader);
+    if (leader === undefined) respond(unavailable('there is no leader, so the scheduler and controllers are not running'));
+    else actorsOn(leader.name, selectors, respond);
+  }
+
+  function actorsOn(node: string, selectors: readonly string[], respond: Respond): void {
+    const member = sources.status().members.find(({ name }) => name === node);
+    if (member === undefined) return respond(failure(404, 'NotFound', `node "${node}" has no peer`));
+    if (member.liveness === 'dead') return respond(unavailable(`node "${node}" is unreachable`));
+    sources.actors.ask(member.id, selectors, (report) => respond(report !== null ? json(report)
+      : unavailable(`node "${node}" did not answer; it may be down, busy, or on an older release`)));
+  }
+
+  return (request, respond) => {
+    if (!request.path.startsWith(prefix)) return false;
+    try {
+      route(request, respond);
+    } catch (error) {
+      // These routes only read, so a failure need not stop the peer.
+      core.trace('api', 'panicked', { request: `${request.method} ${request.path}`, why: String(error) });
+      respond(failure(500, 'InternalError', 'Internal error occurred: see this peer\'s log'));
+    }
+    return true;
+  };
+}
+
+const unavailable = (message: string): ApiResponse => failure(503, 'ServiceUnavailable', message);
+
+const json = (body: string): ApiResponse =>
+  ({ status: 200, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body });

@@ -1,0 +1,104 @@
+// Summarizes the workloads and pods that a user may list, grouped into applications.
+
+import { podState } from '../../../cluster/api/resources/podprint.ts';
+import { objectKey, resourceName } from '../../../cluster/ids.ts';
+import type { ResourceName } from '../../../cluster/ids.ts';
+import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../cluster/objects/fields.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { ApplicationView, PodView, Workloads } from '../../../cluster/protocol/dashboard.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+
+/** An empty namespace stands for all of them. */
+export type MayList = (resource: ResourceName, namespace: string) => boolean;
+
+/** Owners come before the kinds that they own. */
+const workloadKinds: ReadonlyMap<string, ResourceName> = new Map([
+  ['Deployment', resources.deployments],
+  ['StatefulSet', resourceName('apps/statefulsets')],
+  ['DaemonSet', resourceName('apps/daemonsets')],
+  ['CronJob', resources.cronJobs],
+  ['Job', resources.jobs],
+  ['ReplicaSet', resources.replicaSets],
+  ['ReplicationController', resourceName('core/replicationcontrollers')],
+]);
+
+export function workloadsOf(state: State, namespace: string, mayList: MayList): Workloads {
+  const allNamespaces = list(state, resources.namespaces).map(({ metadata }) => metadata.name);
+  const allowed = (resource: ResourceName): string[] =>
+    (mayList(resource, '') ? allNamespaces : allNamespaces.filter((each) => mayList(resource, each)));
+  const visible = <T extends KubeObject>(resource: ResourceName): T[] => allowed(resource)
+    .filter((each) => namespace === '' || each === namespace)
+    .flatMap((each) => list<T>(state, resource, each));
+
+  const applications = new Map<string, ApplicationView>();
+  function add(within: string, kind: string, name: string, desired: number | null): string {
+    const id = `${within}/${kind}/${name}`;
+    if (!applications.has(id)) applications.set(id, { id, namespace: within, kind, name, desired });
+    return id;
+  }
+
+  const applicationByUid = new Map<string, string>();
+  const inherited = (object: KubeObject): string | undefined => applicationByUid.get(controllerOf(object)?.uid ?? '');
+  let omitted = 0;
+  for (const [kind, resource] of workloadKinds) {
+    for (const object of visible(resource)) {
+      const { namespace: within = '', name, uid } = object.metadata;
+      const owner = inherited(object);
+      if (owner === undefined && applications.size === dashboardLimits.objectsMax) omitted += 1;
+      else applicationByUid.set(uid, owner ?? add(within, kind, name, desiredOf(object)));
+    }
+  }
+
+  const allPods = visible<Pod>(resources.pods);
+  const pods = allPods.slice(0, dashboardLimits.objectsMax).map((pod) => {
+    const { kind, name } = declaredOwner(pod);
+    return podView(pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
+  });
+  // The right to list all pods reveals only those namespaces that have some.
+  const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
+  return {
+    namespace, pods,
+    namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
+    applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
+    omitted: omitted + allPods.length - pods.length,
+  };
+}
+
+export function findWorkload(state: State, namespace: string, kind: string, name: string): KubeObject | null {
+  const resource = workloadKinds.get(kind);
+  return resource === undefined ? null : get(state, objectKey(resource, namespace, name));
+}
+
+const desiredOf = (workload: KubeObject): number | null =>
+  numberAt(workload, 'spec.replicas') ?? numberAt(workload, 'status.desiredNumberScheduled') ?? null;
+
+/** The application as far as the pod itself tells, for a user who may not list its owner. */
+function declaredOwner(pod: Pod): { readonly kind: string; readonly name: string } {
+  const owner = controllerOf(pod) ?? { kind: 'Pod', name: pod.metadata.name };
+  const suffix = `-${pod.metadata.labels?.['pod-template-hash']}`;
+  const isOfDeployment = owner.kind === 'ReplicaSet' && owner.name.endsWith(suffix);
+  return isOfDeployment ? { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) } : owner;
+}
+
+function podView(pod: Pod, application: string): PodView {
+  const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;
+  const status = podState(pod);
+  const containers = [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
+  return {
+    namespace, name, application, status, created,
+    node: pod.spec.nodeName ?? '',
+    health: healthOf(pod, status),
+    restarts: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0),
+  };
+}
+
+function healthOf(pod: Pod, status: string): PodView['health'] {
+  if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';
+  if (isReady(pod)) return 'ready';
+  return pod.status?.phase === 'Failed' || /Err|BackOff|Invalid|OOMKilled|ExitCode|Signal/.test(status) ? 'failing' : 'waiting';
+}

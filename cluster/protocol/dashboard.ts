@@ -1,0 +1,121 @@
+// What peers send to the dashboard, under /shoal/v1/dashboard/.
+
+export interface Overview {
+  readonly user: string;
+  /** The peer that answered, and its clock. */
+  readonly peer: string;
+  readonly nowMs: number;
+  readonly quorum: boolean;
+  /** API servers to fail over to. */
+  readonly servers: readonly string[];
+  /** Null if the user may not list nodes. */
+  readonly cluster: ClusterView | null;
+  readonly revision: number;
+  /** Null if the client already has this revision. */
+  readonly workloads: Workloads | null;
+}
+
+export interface ClusterView {
+  readonly term: number;
+  readonly survives: number;
+  readonly nodes: readonly NodeView[];
+  readonly problems: readonly string[];
+  /** Oldest first. */
+  readonly timeline: readonly TimelineEntry[];
+}
+
+export interface NodeView {
+  readonly name: string;
+  /** Null for a Node object that has no peer. */
+  readonly role: 'leader' | 'voter' | 'learner' | null;
+  readonly status: 'Ready' | 'NotReady' | 'Cordoned' | 'Suspect' | 'Unreachable';
+  readonly zone: string;
+  readonly address: string;
+  readonly version: string;
+  /** Allocatable. */
+  readonly cpuMilli: number;
+  readonly memoryBytes: number;
+}
+
+export interface TimelineEntry {
+  readonly atMs: number;
+  readonly kind: 'started' | 'elected' | 'leader-lost' | 'quorum-lost' | 'quorum-restored' | 'recovered'
+    | 'suspect' | 'dead' | 'alive' | 'joined' | 'left' | 'promoted' | 'demoted';
+  /** Empty if the entry is about the whole cluster. */
+  readonly node: string;
+  readonly term?: number;
+  /** The length of the outage that this entry ends. */
+  readonly afterMs?: number;
+}
+
+export interface Workloads {
+  /** The namespace that was asked for; empty for all. */
+  readonly namespace: string;
+  /** The namespaces in which the user may list pods. */
+  readonly namespaces: readonly string[];
+  readonly applications: readonly ApplicationView[];
+  readonly pods: readonly PodView[];
+  /** Objects that the user may see, but that were over the limit. */
+  readonly omitted: number;
+}
+
+export interface ApplicationView {
+  /** `default/Deployment/web`. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly kind: string;
+  readonly name: string;
+  /** Null if the kind has no replica count, or the user may not read it. */
+  readonly desired: number | null;
+}
+
+export interface PodView {
+  readonly namespace: string;
+  readonly name: string;
+  readonly application: string;
+  /** Empty until the pod is scheduled. */
+  readonly node: string;
+  /** As kubectl prints it. */
+  readonly status: string;
+  readonly health: 'ready' | 'waiting' | 'failing' | 'ended';
+  readonly restarts: number;
+  readonly created: string;
+}
+
+export interface EventView {
+  readonly at: string;
+  readonly warning: boolean;
+  readonly object: string;
+  readonly reason: string;
+  readonly message: string;
+  readonly count: number;
+}
+
+export interface ActorReport {
+  /** Where the actors run. */
+  readonly node: string;
+  readonly actors: readonly ActorView[];
+  /** By machine id. */
+  readonly charts: Readonly<Record<string, ChartState>>;
+}
+
+export interface ActorView {
+  readonly id: string;
+  /** Set for a machine that the actor `id` has invoked. */
+  readonly child?: string;
+  readonly machine: string;
+  /** The paths of the innermost active states, such as `active.sandboxed.running`. */
+  readonly states: readonly string[];
+}
+
+export interface ChartState {
+  /** Empty for the machine itself. */
+  readonly path: string;
+  readonly type: 'atomic' | 'compound' | 'parallel' | 'final' | 'history';
+  readonly initial: string | null;
+  readonly states: readonly ChartState[];
+  readonly transitions: readonly ChartTransition[];
+}
+
+/** `event` and `guard` are empty if the transition has none. */
+export interface ChartTransition { readonly event: string; readonly guard: string; readonly target: string }
