@@ -1,0 +1,79 @@
+// A client for either side. It shares the cores with the servers, so calls go through the cheap HTTP/2 client.
+
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { request } from 'node:https';
+import type { IncomingMessage } from 'node:http';
+import { createInterface } from 'node:readline';
+import { connect } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
+import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { headerBlock, names, openHttp2 } from '../http2.ts';
+import type { Field, Http2Connection, Method } from '../http2.ts';
+
+export interface Api {
+  /** Throws unless the status is 2xx, so failures can't pass for speed. PATCH sends a merge patch. */
+  call(method: Method, path: string, body?: object): Promise<Buffer>;
+  /** Resolves once the watch is open. `done` resolves when `isLast` accepts an event's JSON text. */
+  watch(path: string, isLast: (event: string) => boolean): Promise<{ readonly done: Promise<void> }>;
+  close(): void;
+}
+
+const connectionCount = 4, watchTimeoutSeconds = 900;
+
+export async function openApi(kubeconfig: string): Promise<Api> {
+  const { url, tls, headers } = readKubeconfig(kubeconfig);
+  const prefix = url.pathname.replace(/\/$/, '');
+  const address = { host: url.hostname, port: Number(url.port || 443) };
+  const connections = await Promise.all(Array.from({ length: connectionCount }, async () => {
+    const socket = connect({ ...address, ...tls, ALPNProtocols: ['h2'] }).setNoDelay();
+    await once(socket, 'secureConnect');
+    return openHttp2(socket);
+  }));
+  const common: Field[] = [[names.accept, 'application/json'], ...Object.entries(headers)];
+  let calls = 0;
+  return {
+    async call(method, path, body) {
+      const fields: Field[] = [[names.authority, url.host], [names.path, prefix + path], ...common];
+      const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+      if (body !== undefined) fields.push([names.contentType, type]);
+      const connection = connections[calls++ % connectionCount] as Http2Connection;
+      const bytes = body === undefined ? null : Buffer.from(JSON.stringify(body));
+      const reply = await connection.call(headerBlock(method, 'https', fields), bytes);
+      if (reply.status >= 200 && reply.status < 300) return reply.body;
+      throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
+    },
+    async watch(path, isLast) {
+      const query = `${path.includes('?') ? '&' : '?'}watch=1&timeoutSeconds=${watchTimeoutSeconds}`;
+      const sent = request({ ...address, ...tls, headers, path: prefix + path + query }).end();
+      const [response] = await once(sent, 'response') as [IncomingMessage];
+      if (response.statusCode !== 200) throw new Error(`watch ${path}: ${response.statusCode}`);
+      async function follow(): Promise<void> {
+        for await (const event of createInterface(response).on('error', () => {})) if (isLast(event)) return;
+        throw new Error(`the watch of ${path} ended early`);
+      }
+      return { done: follow().finally(() => sent.destroy()) };
+    },
+    close() { for (const connection of connections) connection.close(); },
+  };
+}
+
+function readKubeconfig(path: string): { url: URL; tls: ConnectionOptions; headers: Record<string, string> } {
+  const view = ['--kubeconfig', path, 'config', 'view', '--minify', '--flatten', '-o', 'json'];
+  const config: unknown = JSON.parse(execFileSync('kubectl', view, { encoding: 'utf8' }));
+  const cluster = at(listAt(config, 'clusters')[0], 'cluster'), user = at(listAt(config, 'users')[0], 'user');
+  const pem = (section: unknown, key: string): Buffer | undefined =>
+    (textAt(section, key) === '' ? undefined : Buffer.from(textAt(section, key), 'base64'));
+  const token = textAt(user, 'token'), cert = pem(user, 'client-certificate-data');
+  if (token === '' && cert === undefined) {
+    throw new Error(`${path} needs a client certificate or a token; \`kubectl create token\` makes one`);
+  }
+  return {
+    url: new URL(textAt(cluster, 'server')),
+    tls: {
+      ca: pem(cluster, 'certificate-authority-data'), cert, key: pem(user, 'client-key-data'),
+      rejectUnauthorized: at(cluster, 'insecure-skip-tls-verify') !== true,
+    },
+    headers: token === '' ? {} : { authorization: `Bearer ${token}` },
+  };
+}

@@ -1,0 +1,31 @@
+// Creates, gets and patches of ConfigMaps of about 1 KB.
+
+import { inParallel } from './workload.ts';
+import type { Figure, Setup, Workload } from './workload.ts';
+
+export const requests: Workload = { needsNode: false, rounds: 3, run };
+
+const data = { pad: 'x'.repeat(900) };
+/** The gets and patches go round this many objects. */
+const hotObjects = 64;
+
+async function run({ api, namespace }: Setup): Promise<Figure[]> {
+  const path = `/api/v1/namespaces/${namespace}/configmaps`;
+  let created = 0, patched = 0;
+  const create = (): Promise<Buffer> =>
+    api.call('POST', path, { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: `c${created++}` }, data });
+  const get = (n: number): Promise<Buffer> => api.call('GET', `${path}/c${n % hotObjects}`);
+  const patch = (n: number): Promise<Buffer> =>
+    api.call('PATCH', `${path}/c${n % hotObjects}`, { data: { n: String(patched++) } });
+
+  for (const warmUp of [create, get, patch]) await inParallel(1_000, 32, warmUp);
+  const figures = [
+    { row: 'creates/s, 256 clients', value: await inParallel(6_000, 256, create) },
+    { row: 'creates/s, 32 clients', value: await inParallel(6_000, 32, create) },
+    { row: 'creates/s, 1 client', value: await inParallel(1_000, 1, create) },
+    { row: 'gets/s, 32 clients', value: await inParallel(15_000, 32, get) },
+    { row: 'patches/s, 32 clients', value: await inParallel(6_000, 32, patch) },
+  ];
+  await inParallel(created, 128, (n) => api.call('DELETE', `${path}/c${n}`));
+  return figures;
+}
