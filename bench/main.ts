@@ -6,6 +6,7 @@ import { benchApi } from './api.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
 import { benchIdle } from './idle.ts';
+import { benchKubernetes } from './kubernetes/compare.ts';
 import { benchLab } from './lab.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
@@ -43,7 +44,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: kubernetes, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -59,4 +60,5 @@ if (first === '--role') {
   process.on('disconnect', () => process.exit());
   roles[role]?.();
 }
+else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
 else await main(process.argv.slice(2));
