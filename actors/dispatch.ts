@@ -91,7 +91,7 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
     switch (message.kind) {
       case 'log': case 'gossip': case 'repair': case 'forward': case 'not-appended': case 'read': case 'read-reply':
         return replication.message(from, message);
-      case 'admit': case 'remove': return membership.message(from, message);
+      case 'admit': case 'remove': case 'level-ask': case 'level-reply': return membership.message(from, message);
       case 'logs-open': case 'logs-chunk': case 'logs-credit': case 'logs-end': case 'logs-close':
         return api.logs.message(from, message);
       case 'flow-open': case 'flow-input': case 'flow-output': case 'flow-credit': case 'flow-close':

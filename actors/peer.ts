@@ -10,9 +10,9 @@ import { createHostCalls } from './agents/host.ts';
 import { createRuntimeCalls } from './agents/runtime.ts';
 import type { ShutdownGrace } from './agents/shutdown.ts';
 import { createCallouts } from './core/callouts.ts';
-import { createCore } from './core/core.ts';
+import { createCore, releaseOf } from './core/core.ts';
 import type { PeerConfig } from './core/core.ts';
-import { incarnationAfter, recoveredState } from './core/restart.ts';
+import { incarnationAfter, recoveredState, storedLevelMismatch } from './core/restart.ts';
 import { createDispatcher } from './dispatch.ts';
 import { createLeadership } from './leader/leadership.ts';
 import { createFounding } from './membership/founding.ts';
@@ -144,6 +144,8 @@ export function createPeer(
   }
 
   function begin(): void {
+    const mismatch = storedLevelMismatch(releaseOf(core), recovery, core.state);
+    if (mismatch !== null) return stop(mismatch);
     phase.send({ type: 'durable' });
     const isMember = membership.isOnRecord();
     if (isMember) advance('member');

@@ -63,6 +63,9 @@ export type PeerMessage =
   | { readonly kind: 'actors-ask'; readonly id: string; readonly selectors: readonly string[] }
   /** `report` is an ActorReport as JSON. */
   | { readonly kind: 'actors-reply'; readonly id: string; readonly report: string }
+  /** The leader asks for the highest feature level that a member supports. Release 0.1.0 doesn't answer. */
+  | { readonly kind: 'level-ask'; readonly id: number }
+  | { readonly kind: 'level-reply'; readonly id: number; readonly maxLevel: number }
   /** What does your machine use, and, if `pods`, what do the pods on it? */
   | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean }
   /** Null: it could not be measured. */

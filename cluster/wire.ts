@@ -5,7 +5,7 @@
 // `WireRefusal`; everything else has exactly the type it says, within the limits, and shares no memory with
 // the frame. A number on the wire, once given a meaning, keeps it: tables grow at the end.
 
-import type { LogMember, SnapshotMeta } from './protocol/log.ts';
+import type { Entry, LogMember, SnapshotMeta } from './protocol/log.ts';
 import type { FeedBatch } from './protocol/gossip.ts';
 import type { Command, CommandId } from './objects/commands.ts';
 import type { JoinMessage, PeerMessage } from './messages.ts';
@@ -48,18 +48,38 @@ export const encodeCommand = (command: Command): Uint8Array => packOwn(packComma
 export const decodeCommand = (data: Uint8Array): Command | WireRefusal =>
   decode(data, 'command', limits.entryBytesMax, readCommand);
 
-/** The data of a `config` entry. */
-export const encodeMembers = (members: readonly LogMember[]): Uint8Array => packOwn([packMembers(members)]);
+/**
+ * The data of a `config` entry. With `level`, the entry turns that feature level on. Release 0.1.0 rejects the extra
+ * field, so it can store neither this entry nor any that follows.
+ */
+export const encodeMembers = (members: readonly LogMember[], level?: number): Uint8Array =>
+  packOwn(level === undefined ? [packMembers(members)] : [packMembers(members), level]);
+
 export function decodeMembers(data: Uint8Array): readonly LogMember[] | WireRefusal {
+  const config = decodeConfig(data);
+  return isRefusal(config) ? config : config.members;
+}
+
+/** The feature level that the entry turns on; 0 if none. */
+export function levelSetBy({ kind, data }: Entry): number {
+  if (kind !== 'config') return 0;
+  const config = decodeConfig(data);
+  return isRefusal(config) ? 0 : config.level;
+}
+
+interface ConfigData { readonly members: readonly LogMember[]; readonly level: number }
+
+function decodeConfig(data: Uint8Array): ConfigData | WireRefusal {
   const known = membersIn.get(data);
   if (known !== undefined) return known;
-  const members = decode(data, 'members', limits.messageBytesMax, readMembers);
-  membersIn.set(data, members);
-  return members;
+  const config = decode(data, 'members', limits.messageBytesMax, (fields) =>
+    ({ members: readMembers(fields), level: fields.left > 0 ? fields.integer('level') : 0 }));
+  membersIn.set(data, config);
+  return config;
 }
 
 /** An entry's bytes never change, and are looked at when it comes, is taken in, and is committed. */
-const membersIn = new WeakMap<Uint8Array, readonly LogMember[] | WireRefusal>();
+const membersIn = new WeakMap<Uint8Array, ConfigData | WireRefusal>();
 
 /** What the disk keeps beside a snapshot's data. */
 export const encodeSnapshotMeta = (meta: SnapshotMeta): Uint8Array => packOwn([packMeta(meta)]);
@@ -84,6 +104,7 @@ const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
+  'level-ask', 'level-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -114,6 +135,8 @@ function packMessage(m: PeerMessage): Plain {
     case 'flow-close': return [kind, m.flow];
     case 'actors-ask': return [kind, m.id, m.selectors];
     case 'actors-reply': return [kind, m.id, m.report];
+    case 'level-ask': return [kind, m.id];
+    case 'level-reply': return [kind, m.id, m.maxLevel];
     case 'usage-ask': return [kind, m.id, m.pods];
     case 'usage-reply': return [kind, m.id, m.usage === null ? null : packUsage(m.usage)];
     default: return unreachable(m);
@@ -180,6 +203,8 @@ function readMessage(fields: Fields): PeerMessage {
       };
     case 'actors-reply':
       return { kind, id: readStream(fields), report: fields.text('report', dashboardLimits.actorReportCharsMax) };
+    case 'level-ask': return { kind, id: fields.integer('id') };
+    case 'level-reply': return { kind, id: fields.integer('id'), maxLevel: fields.integer('maxLevel') };
     case 'usage-ask': return { kind, id: fields.integer('id'), pods: fields.flag('pods') };
     case 'usage-reply':
       return { kind, id: fields.integer('id'), usage: fields.orNull((f) => whole(f, readUsage)) };

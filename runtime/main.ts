@@ -48,6 +48,8 @@ import { createVolumes } from './ports/volumes.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
+import { thisRelease } from '../cluster/release.ts';
+import { releaseInfo } from '../cluster/objects/node-release.ts';
 
 export interface RunningPeer {
   readonly peer: Peer;
@@ -229,7 +231,7 @@ function founded(recovery: DiskRecovery, network: { self: unknown; addresses(): 
   const member = {
     id: network.self as never, name: settings.name, addresses: network.addresses(), voter: true,
   };
-  return { ...recovery, log: bootstrapRecovery(member) };
+  return { ...recovery, log: bootstrapRecovery(member, [], thisRelease.maxLevel) };
 }
 
 function peerConfig(dir: string, settings: Settings,
@@ -241,14 +243,14 @@ function peerConfig(dir: string, settings: Settings,
     ...descriptions === null ? {} : { descriptions }, loop: createLoopWatch(),
     process: processFigures,
     name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,
-    version: versionInfo.gitVersion,
+    version: versionInfo.gitVersion, release: thisRelease,
     capacity: nodeCapacity(dir, settings),
     labels: {
       ...settings.nodeLabels,
       'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
     },
     nodeInfo: {
-      kubeletVersion: versionInfo.gitVersion, kubeProxyVersion: versionInfo.gitVersion,
+      kubeletVersion: versionInfo.gitVersion, ...releaseInfo(versionInfo.gitVersion, thisRelease),
       operatingSystem: os, architecture: arch,
       osImage: osImage(), kernelVersion: release(), ...machineIds(),
       containerRuntimeVersion: containers.version,

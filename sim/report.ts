@@ -53,6 +53,7 @@ export function faultText(fault: Fault): string {
       return `crash-within ${fault.peer}: after ${fault.calls} ${calls} of an event`;
     }
     case 'crash-leader': return `crash-leader: after ${fault.writes} writes of its controllers`;
+    case 'upgrade': return `restart ${fault.order.join(' ')} on the ${fault.to} release, every ${fault.everyMs} ms`;
     case 'roll': return `roll ${fault.order.join(' ')}, every ${fault.everyMs} ms`;
     case 'pause': case 'move': case 'disk-fails': case 'leave': case 'late':
       return `${fault.kind} ${fault.peer}`;

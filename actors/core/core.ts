@@ -16,6 +16,8 @@ import type { State } from '../../cluster/state/state.ts';
 import { createRuns } from './runs.ts';
 import type { Runs } from './runs.ts';
 import { assert } from '../../cluster/assert.ts';
+import { thisRelease } from '../../cluster/release.ts';
+import type { Release } from '../../cluster/release.ts';
 
 export interface PeerConfig {
   readonly name: NodeName;
@@ -23,6 +25,10 @@ export interface PeerConfig {
   readonly hostIP: string;
   readonly apiPort: number;
   readonly version: string;
+  /** The release that this peer runs, for one that may be upgraded or rolled back. See `releaseOf`. */
+  readonly release?: Release;
+  /** Replaces `upgradeLimits.activationDelayMs`. */
+  readonly activationDelayMs?: number;
   readonly capacity: NodeCapacity;
   readonly labels: Readonly<Record<string, string>>;
   readonly nodeInfo: Readonly<Record<string, string>>;
@@ -190,6 +196,8 @@ function createDeferrals(): Deferrals {
     },
   };
 }
+
+export const releaseOf = ({ config }: Core): Release => config.release ?? thisRelease;
 
 const randomOf = (ports: Ports): Random => fromU32(() => ports.random.u32());
 

@@ -7,6 +7,10 @@ import { decodeState } from '../../cluster/state/snapshot.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { incarnationFact } from './runs.ts';
+import { levelOf } from '../../cluster/state/level.ts';
+import { levelMismatch } from '../../cluster/release.ts';
+import type { Release } from '../../cluster/release.ts';
+import { levelSetBy } from '../../cluster/wire.ts';
 
 /**
  * An incarnation above any that this peer has used. A crash may have lost the last few refutations, hence the
@@ -30,4 +34,10 @@ export function recoveredState(recovery: DiskRecovery, once: Ports['once']): Sta
     throw new Error(`the snapshot on disk is of index ${state.revision}, its label says ${index}`);
   }
   return state;
+}
+
+/** Why this release can't use the data directory, or null. `state` is that of the disk's snapshot. */
+export function storedLevelMismatch(release: Release, { log }: DiskRecovery, state: State): string | null {
+  if (state.revision === 0 && log.entries.length === 0) return null;
+  return levelMismatch(release, log.entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), levelOf(state)));
 }

@@ -8,6 +8,8 @@ import type { Joiner, JoinerEffect, JoinerEvent } from '../../cluster/join.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { Core } from '../core/core.ts';
+import { nonceWithLevels } from '../../cluster/release.ts';
+import { releaseOf } from '../core/core.ts';
 
 export interface Joining {
   start(): void;
@@ -84,7 +86,7 @@ export function createJoining(core: Core, hooks: JoiningHooks): Joining {
       core.disarm('join/retry');
       joiner = createJoiner({
         self: core.self, name: core.config.name, addresses: core.ports.network.addresses(), token: join.token,
-        nonce: createNonce(core.random),
+        nonce: nonceWithLevels(createNonce(core.random), releaseOf(core)),
       });
       feed({ type: 'connected', door: peer });
     },

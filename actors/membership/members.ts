@@ -27,6 +27,10 @@ import { domainsOf } from '../replication/member-nodes.ts';
 import { createWishlist } from './wishlist.ts';
 import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
+import { levelMismatch, levelsInNonce } from '../../cluster/release.ts';
+import { levelOf } from '../../cluster/state/level.ts';
+import { createActivation } from './activation.ts';
+import type { LevelMessage } from './activation.ts';
 
 export interface Members {
   /** The membership in force changed. */
@@ -42,8 +46,8 @@ export interface Members {
   /** A newer beat of a member was heard; `first`: none of its run had been. */
   beat(first: boolean): void;
   joinMessage(from: PeerId, message: JoinMessage): void;
-  /** `admit` and `remove` from other members. */
-  message(from: PeerId, message: Extract<PeerMessage, { kind: 'admit' | 'remove' }>): void;
+  /** From other members. */
+  message(from: PeerId, message: Extract<PeerMessage, { kind: 'admit' | 'remove' }> | LevelMessage): void;
   /** Takes a member (perhaps this peer) out; tried until the log says it is gone. */
   remove(peer: PeerId): void;
   /** Members by the log, the newest known. */
@@ -69,6 +73,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   const door = createDoor({ self: core.self, findToken: (id) => findToken(core, id) });
   /** What is wished of the leader, until the log shows it. */
   const wishes = createWishlist(core, before);
+  const activation = createActivation(core, hooks.send);
   /** Voters that came back without a log were made learners then: their beats may be of before. */
   const restedMs = new Map<PeerId, number>();
   let transferredMs = -Infinity, confirming = 0;
@@ -97,7 +102,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     }
     const next = withoutRolledBack(live)
       ?? nextChange(members, live, caughtUp, core.self, domainsOf(core.state, members));
-    if (next === null) return;
+    if (next === null) return raiseLevel();
     const before = new Set(members.filter(({ voter }) => voter).map(({ id }) => id));
     const promoted = next.find(({ id, voter }) => voter && !before.has(id));
     if (promoted !== undefined) {
@@ -106,6 +111,12 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       asked = null;
     }
     consensus.feed({ type: 'propose-config', members: next });
+  }
+
+  /** The entry repeats the members that agreed. The log takes one such entry at a time, so no join can interleave. */
+  function raiseLevel(): void {
+    const level = activation.agreed(members);
+    if (level !== null) consensus.feed({ type: 'propose-config', members, level });
   }
 
   /** Demotes a voter that has lost entries, so that it can't help elect a leader that lacks them too. */
@@ -158,6 +169,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   function tick(): void {
     settle();
     renew();
+    activation.tick(leads() ? members : null);
     if (leads()) review();
     else for (const wish of wishes.current()) tellLeader(wish);
     core.arm('members/review', reviewMs, tick);
@@ -233,6 +245,10 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   }
 
   function admit({ peer, name, addresses }: Extract<DoorEffect, { type: 'admit' }>): void {
+    const nonce = door.guests.get(peer)?.handshake.joinerNonce;
+    if (nonce === undefined) return;
+    const mismatch = levelMismatch(levelsInNonce(nonce), levelOf(core.state));
+    if (mismatch !== null) return openDoor({ type: 'refuse', peer, retry: false, reason: mismatch });
     if (members.some((member) => member.name === name && member.id !== peer)) {
       return openDoor({
         type: 'refuse', peer, retry: false,
@@ -273,6 +289,11 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       if (committed) for (const answer of answersTo(core, members, from, message)) hooks.sendJoin(from, answer);
     },
     message(from, message) {
+      if (message.kind === 'level-ask' || message.kind === 'level-reply') {
+        activation.message(from, message);
+        if (activation.agreed(members) !== null) review();
+        return;
+      }
       // Whoever asked asks again, and then whoever leads by then: it is not passed on.
       if (view?.leader !== core.self) return;
       if (message.kind === 'remove') return wishFor(message);

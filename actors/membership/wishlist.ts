@@ -11,6 +11,7 @@ import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
 import { wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
+import { levelIndexOf } from '../../cluster/state/level.ts';
 
 export interface Wishlist {
   /** One wish a peer, the newest. */
@@ -44,6 +45,8 @@ export function createWishlist(core: Core, before: readonly LogMember[]): Wishli
 
   function counts({ wish, untilMs }: { readonly wish: Wish; readonly untilMs: number }): boolean {
     const peer = wishOf(wish), moved = (movedAt.get(peer) ?? 0) > wish.asOf;
+    // The joiner was checked against an earlier feature level. It asks again, and is checked again.
+    if (wish.kind === 'admit' && !present.has(peer) && wish.asOf < levelIndexOf(core.state)) return false;
     // What moved as was wished is granted, not out of date.
     const against = (wish.kind === 'remove') === present.has(peer);
     return untilMs > core.now() && !(moved && against);

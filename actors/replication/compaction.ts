@@ -12,6 +12,7 @@ import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { encodeChunks } from '../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Core } from '../core/core.ts';
+import { levelOf } from '../../cluster/state/level.ts';
 
 export interface Compaction {
   applied(entry: Entry): void;
@@ -32,9 +33,12 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   let entries = entriesHeld, bytes = 0, lastBytes = 0;
   /** The snapshot under way; another one, or none, takes its place when the state is replaced. */
   let under: SnapshotMeta | null = null;
+  let savedLevel = levelOf(core.state);
 
   function due(): boolean {
     if (under !== null) return false;
+    // The snapshot tells an older release why it can't open this directory any more.
+    if (core.config.release !== undefined && levelOf(core.state) > savedLevel) return true;
     // Near its end, how large it is has to be known better.
     if (lastBytes + bytes >= limits.stateBytesMax && bytes >= limits.logBytesBeforeSnapshot) return true;
     if (bytes < lastBytes) return false;
@@ -44,6 +48,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   function begin(): void {
     const of = meta(), chunks = core.once.pieces(contentsOf(core.state), () => encodeChunks(core.state));
     under = of;
+    savedLevel = levelOf(core.state);
     entries = 0;
     bytes = 0;
     lastBytes = 0;
@@ -68,6 +73,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
       entries = 0;
       bytes = 0;
       lastBytes = size;
+      savedLevel = levelOf(core.state);
     },
     isFull: () => lastBytes >= limits.stateBytesMax,
   };

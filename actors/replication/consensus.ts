@@ -27,6 +27,10 @@ import { createCompaction } from './compaction.ts';
 import type { Core } from '../core/core.ts';
 import { createSnapshots } from './snapshots.ts';
 import type { Snapshot } from './snapshots.ts';
+import { levelOf } from '../../cluster/state/level.ts';
+import { levelMismatch } from '../../cluster/release.ts';
+import { levelSetBy } from '../../cluster/wire.ts';
+import { releaseOf } from '../core/core.ts';
 
 export interface RoleView {
   readonly role: LogRole;
@@ -145,6 +149,8 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     for (const entry of entries) {
       if (entry.index <= core.state.revision) continue;
       assert(entry.index === core.state.revision + 1, `entry ${entry.index} after ${core.state.revision}`);
+      const level = levelSetBy(entry);
+      if (level > releaseOf(core).maxLevel && stopsAt(level)) return;
       applied.push(applyEntry(core.state, entry, core.once));
       if (entry.kind === 'config') {
         appliedMembers = membersOf(entry);
@@ -155,6 +161,15 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     noteCommitted();
     hooks.committed(entries, applied);
     compaction.review();
+  }
+
+  /** Stops the peer if it doesn't know the rules of this feature level. */
+  function stopsAt(level: number): boolean {
+    const mismatch = levelMismatch(releaseOf(core), level);
+    if (mismatch === null) return false;
+    broken = true;
+    hooks.failed(mismatch);
+    return true;
   }
 
   /** Now and then, not at each commit: the note only shortens what a restart has to ask for. */
@@ -185,6 +200,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       hooks.failed(`a snapshot at index ${meta.index} can't be read: ${next.refusal}; nothing was changed`);
       return;
     }
+    if (stopsAt(levelOf(next))) return;
     assert(next.revision as number === meta.index, `snapshot of ${meta.index} holds ${next.revision}`);
     const before = core.state;
     if (next.revision <= before.revision) return;

@@ -9,6 +9,10 @@ import { failuresSurvived, isQuorate } from '../../cluster/log/voters.ts';
 import type { Core } from '../core/core.ts';
 import { problemsOf } from './problems.ts';
 import type { Problem } from './problems.ts';
+import { releaseOfNode } from '../../cluster/objects/node-release.ts';
+import { nodeOf } from './member-nodes.ts';
+import { upgradeStatus } from './upgrade-status.ts';
+import type { UpgradeStatus } from './upgrade-status.ts';
 
 export interface MemberStatus {
   readonly id: PeerId;
@@ -21,6 +25,9 @@ export interface MemberStatus {
   /** By its last beat; null where none was heard. */
   readonly applied: number | null;
   readonly addresses: readonly string[];
+  /** Its release and the highest feature level that this supports, as its Node reports them. */
+  readonly version?: string | undefined;
+  readonly maxLevel?: number | undefined;
 }
 
 export interface PeerStatus {
@@ -44,6 +51,8 @@ export interface PeerStatus {
   readonly survives: number;
   readonly members: readonly MemberStatus[];
   readonly problems: readonly Problem[];
+  /** Absent in answers of release 0.1.0. */
+  readonly upgrade?: UpgradeStatus;
   /** Null where nobody counts. */
   readonly network: NetworkStats | null;
 }
@@ -56,12 +65,14 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
   live.add(core.self);
   const members = log.members.map((member): MemberStatus => {
     const { status, beat } = livenessOf(member.id);
+    const release = releaseOfNode(nodeOf(core.state, member.name));
     return {
       id: member.id, name: member.name, voter: member.voter, leader: member.id === log.leader,
       liveness: member.id === core.self ? 'alive' : status,
       keepsUp: status === 'alive' && keepsUp(member.id),
       applied: member.id === core.self ? core.state.revision : beat?.applied ?? null,
       addresses: beat?.addresses ?? member.addresses,
+      version: release?.version, maxLevel: release?.maxLevel,
     };
   });
   const healthy = new Set(members.filter((member) => member.keepsUp).map(({ id }) => id));
@@ -73,6 +84,7 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     quorum: log.leader !== null && isQuorate(log.members, live),
     survives: log.leader === null ? 0 : Math.max(0, failuresSurvived(log.members, healthy)), members,
     problems: problemsOf(core.state, members, livenessOf, core.ports.network.duplicates?.() ?? []),
+    upgrade: upgradeStatus(core.state, members),
     network: core.ports.network.stats?.() ?? null,
   };
 }

@@ -13,6 +13,7 @@ import { recoveryOf } from '../membership/recovery.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
 import { rotateTokenKeys } from './rotation.ts';
 import type { PeerStatus } from '../replication/status.ts';
+import { setUpgradeMode } from './upgrade.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;
@@ -89,6 +90,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       renewCertificate(core, hooks, objectIn(request.body), respond);
     } else if (request.path === '/shoal/v1/certificates/rotate' && request.method === 'POST') {
       rotateCertificates(core, hooks, objectIn(request.body), respond);
+    } else if (request.path === '/shoal/v1/upgrade' && request.method === 'POST') {
+      setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
     } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));
     return true;
   };

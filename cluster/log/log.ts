@@ -125,9 +125,9 @@ export function createLog(config: LogConfig, recovery: LogRecovery, random: Rand
 }
 
 /** The founding peer's log: itself the only member and voter, by an entry like any later membership. */
-export function bootstrapRecovery(founder: LogMember, others: readonly LogMember[] = []): LogRecovery {
+export function bootstrapRecovery(founder: LogMember, others: readonly LogMember[] = [], level?: number): LogRecovery {
   const term = toTerm(1);
-  const data = encodeMembers([{ ...founder, voter: true }, ...others]);
+  const data = encodeMembers([{ ...founder, voter: true }, ...others], level);
   return {
     ...emptyRecovery(), hard: { term, vote: null }, unsaved: true,
     entries: [{ index: toIndex(1), term, kind: 'config', data }],
@@ -199,7 +199,7 @@ function handle(log: Log, event: LogEvent): void {
     case 'timer': return onTimer(log, event.timer);
     case 'message': return onMessage(log, event.from, event.message);
     case 'propose': return onPropose(log, event.data);
-    case 'propose-config': return onProposeConfig(log, event.members);
+    case 'propose-config': return onProposeConfig(log, event.members, event.level);
     case 'persisted':
       onPersisted(log, event.token);
       return countOwnVote(log);
@@ -300,7 +300,7 @@ function onPropose(log: Log, data: readonly Uint8Array[]): void {
   lead(log, leading, data.map(entry));
 }
 
-function onProposeConfig(log: Log, members: readonly LogMember[]): void {
+function onProposeConfig(log: Log, members: readonly LogMember[], level?: number): void {
   const { leading } = log;
   const refuse = (reason: 'not-leader' | 'not-ready' | 'change-in-flight' | 'unsafe' | 'silent'): void => {
     log.out.push({ type: 'refused', what: 'propose-config', reason });
@@ -314,7 +314,7 @@ function onProposeConfig(log: Log, members: readonly LogMember[]): void {
   if (!unique || voters.length === 0 || changesBetween(current.members, members) > 1) return refuse('unsafe');
   if (members.length > limits.membersMax && members.length > current.members.length) return refuse('unsafe');
   if (!couldCommit(log, leading, voters)) return refuse('silent');
-  appendMembership(log, leading, members);
+  appendMembership(log, leading, members, level);
 }
 
 /**
@@ -332,9 +332,9 @@ function takeBackChange(log: Log): void {
   syncPeers(log, leading);
 }
 
-function appendMembership(log: Log, leading: Leading, members: readonly LogMember[]): void {
+function appendMembership(log: Log, leading: Leading, members: readonly LogMember[], level?: number): void {
   const { term } = log, index = toIndex(log.entries.lastIndex + 1);
-  lead(log, leading, [{ index, term, kind: 'config', data: encodeMembers(sortMembers(members)) }]);
+  lead(log, leading, [{ index, term, kind: 'config', data: encodeMembers(sortMembers(members), level) }]);
 }
 
 /** Appends as leader. */

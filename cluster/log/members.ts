@@ -12,6 +12,8 @@ export interface Config {
   readonly members: readonly LogMember[];
   /** Sorted. */
   readonly voters: readonly PeerId[];
+  /** Its entry moved an existing cluster to a new feature level. */
+  readonly raisesLevel?: true;
 }
 
 export function createConfig(index: Index, members: readonly LogMember[]): Config {

@@ -3,7 +3,7 @@
 
 import { assert } from '../assert.ts';
 import type { Index } from '../ids.ts';
-import { decodeMembers, isRefusal } from '../wire.ts';
+import { decodeMembers, isRefusal, levelSetBy } from '../wire.ts';
 import { noteAppended, noteTruncated } from './durable.ts';
 import type { Log } from './log.ts';
 import { configAt, createConfig, forgetConfigs, lastConfig } from './members.ts';
@@ -56,6 +56,8 @@ export function commitTo(log: Log, to: Index): void {
 export function onCompacted(log: Log, saved: Index): void {
   if (saved > log.entries.commit) return;
   log.entries.forget(log.entries.forgettable(saved, log.bounds.logEntriesKept));
+  // A release that can't read such an entry would wait for ever. Sent a snapshot instead, it stops and says why.
+  for (const { index, raisesLevel } of log.configs) if (raisesLevel && index <= saved) log.entries.forget(index);
   log.configs = forgetConfigs(log.configs, log.entries.base);
 }
 
@@ -65,7 +67,10 @@ export function metaAt(log: Log, index: Index): SnapshotMeta | null {
   return term === null ? null : { index, term, members: configAt(log.configs, index).members };
 }
 
-export const configOf = (entry: Entry): Config => createConfig(entry.index, membersOf(entry));
+export function configOf(entry: Entry): Config {
+  const config = createConfig(entry.index, membersOf(entry));
+  return entry.index > 1 && levelSetBy(entry) > 0 ? { ...config, raisesLevel: true } : config;
+}
 
 export function membersOf({ index, data }: Entry): readonly LogMember[] {
   const members = decodeMembers(data);

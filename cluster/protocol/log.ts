@@ -94,7 +94,9 @@ export type LogEvent =
   /** Many proposals may come in one event: they share one disk write and one append per follower. */
   | { readonly type: 'propose'; readonly data: readonly Uint8Array[] }
   /** Replace one member's record or voter flag, add or remove one member. One at a time; see `voters.ts`. */
-  | { readonly type: 'propose-config'; readonly members: readonly LogMember[] }
+  | { readonly type: 'propose-config'; readonly members: readonly LogMember[];
+      /** The feature level that the entry turns on. */
+      readonly level?: number }
   /** Everything handed to `persist` with this token or a lower one is on stable storage. */
   | { readonly type: 'persisted'; readonly token: number }
   /** The owner has saved a snapshot of the state at `index`; the log may forget entries up to `keepFrom`. */

@@ -10,7 +10,7 @@ import type { KubeObject } from '../objects/types.ts';
 import type { Entry } from '../protocol/log.ts';
 import { eachTime } from '../ports.ts';
 import type { OncePort } from '../ports.ts';
-import { decodeCommand, isRefusal } from '../wire.ts';
+import { decodeCommand, isRefusal, levelSetBy } from '../wire.ts';
 import { concernsOf, nobody } from './concerns.ts';
 import { digested } from './digest.ts';
 import { Draft } from './draft.ts';
@@ -37,6 +37,8 @@ function follow(before: Contents, entry: Entry, once: OncePort): Step {
   assert(index === before.revision + 1, `entry ${index} does not follow revision ${before.revision}`);
   assert(term >= before.term, `entry ${index} is of term ${term}, after one of term ${before.term}`);
   const made: Making = { ...before, revision: asRevision(index), term };
+  const level = levelSetBy(entry);
+  if (level > before.level) Object.assign(made, { level, levelIndex: index });
   if (entry.kind !== 'command') return { applied: nothing(entry), after: made };
   const command = once.entry(entry, () => decodeCommand(entry.data));
   if (isRefusal(command)) {

@@ -22,13 +22,20 @@ import type { Contents, State } from './state.ts';
 import type { Change } from './types.ts';
 import { inUse, windowFrom, writtenFrom } from './windows.ts';
 import type { WrittenWindow } from './windows.ts';
+import { featureLevels, levelMismatch, thisRelease } from '../release.ts';
 
-const format = 1;
 const chunkBytes = 256 * 1024;
 const newline = 10;
 
+/** Release 0.1.0 quotes a format that it can't read, so the text gives its user the reason. */
+const formatAt = (level: number): number | string =>
+  level === featureLevels.initial ? 1 : `2 (the cluster is at feature level ${level}: upgrade Shoal on this machine)`;
+
 interface Head {
-  readonly format: number;
+  readonly format: number | string;
+  /** Both are absent at the initial level. */
+  readonly level?: number;
+  readonly levelIndex?: number;
   readonly revision: Revision;
   readonly term: Term;
   readonly digest: readonly [number, number];
@@ -47,9 +54,10 @@ export const encodeState = (state: State): Uint8Array => joined([...encodeChunks
  * state as it is at this call, whatever is applied meanwhile.
  */
 export function encodeChunks(state: State): Generator<Uint8Array, void, void> {
-  const { windows, digest, serviceCidr } = contentsOf(state);
+  const { windows, digest, serviceCidr, level, levelIndex } = contentsOf(state);
   const head: Head = {
-    format, revision: state.revision, term: state.term, digest, serviceCidr,
+    format: formatAt(level), ...level === featureLevels.initial ? {} : { level, levelIndex },
+    revision: state.revision, term: state.term, digest, serviceCidr,
     windows: inUse(windows).map(writtenFrom),
     objects: state.objects.size,
   };
@@ -112,6 +120,9 @@ function readContents(bytes: Uint8Array): Contents | Refused {
   if (!Array.isArray(head?.windows) || !Array.isArray(head?.digest)) {
     return { refusal: 'not a snapshot: its head is missing' };
   }
+  const { level = featureLevels.initial, levelIndex = 0 } = head, format = formatAt(level);
+  const mismatch = levelMismatch(thisRelease, level);
+  if (mismatch !== null) return { refusal: mismatch };
   if (head.format !== format) {
     const version = String(head.format);
     return { refusal: `a snapshot of format ${version}; this version of Shoal reads format ${format}` };
@@ -121,7 +132,7 @@ function readContents(bytes: Uint8Array): Contents | Refused {
   }
   const made: Making = {
     ...emptyContents(head.serviceCidr), revision: revision(head.revision), term: term(head.term),
-    digest: head.digest, changes: Changes.after(revision(head.revision)),
+    digest: head.digest, changes: Changes.after(revision(head.revision)), level, levelIndex,
   };
   let usedAt = 0;
   for (const window of head.windows) {

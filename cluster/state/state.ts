@@ -15,6 +15,7 @@ import { Objects } from './objects.ts';
 import type { Keyed } from './objects.ts';
 import { Tree } from './tree.ts';
 import type { CommandWindow } from './windows.ts';
+import { featureLevels } from '../release.ts';
 
 export interface State {
   /** Index of the last applied entry. */
@@ -39,6 +40,9 @@ export interface Contents extends State {
   readonly allocations: Allocations;
   readonly serviceCidr: string;
   readonly changes: Changes;
+  /** The feature level, and the index of the entry that turned it on. */
+  readonly level: number;
+  readonly levelIndex: number;
 }
 
 /** A peer's state: it moves on from index to index. */
@@ -58,6 +62,8 @@ class Moving implements Contents {
   get allocations(): Allocations { return this.now.allocations; }
   get serviceCidr(): string { return this.now.serviceCidr; }
   get changes(): Changes { return this.now.changes; }
+  get level(): number { return this.now.level; }
+  get levelIndex(): number { return this.now.levelIndex; }
 }
 
 export const defaultServiceCidr = '10.96.0.0/16';
@@ -73,6 +79,7 @@ export function emptyContents(serviceCidr: string): Contents {
     revision: revision(0), term: term(0), digest: [0, 0], objects: Objects.none, podsByNode: Tree.empty,
     byOwner: Tree.empty, orphans: Tree.empty, windows: Tree.empty,
     allocations: createAllocations(serviceCidr), serviceCidr, changes: Changes.none,
+    level: featureLevels.initial, levelIndex: 0,
   };
 }
 

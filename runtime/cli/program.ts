@@ -23,6 +23,7 @@ import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
 import { evictionHard, systemReserved } from './resource-flags.ts';
+import { addUpgrade } from './upgrade.ts';
 
 const program = new Command('shoal')
   .description('Kubernetes without a master: every machine runs the same peer')
@@ -156,6 +157,8 @@ program.command('dev').description('run a development cluster of several peers o
   .option('--api-port <port>', 'the first peer\'s API port; the others use the following ports', port, 6_443)
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
+
+addUpgrade(program, clientFlags);
 
 clientFlags(addRehearse(program));
 

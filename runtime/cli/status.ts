@@ -5,6 +5,7 @@ import type { PeerStatus } from '../../actors/replication/status.ts';
 import { certificateWarnings } from './certs.ts';
 import { openClient } from './client.ts';
 import type { ClientFlags } from './client.ts';
+import { describeUpgrade } from './upgrade.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
@@ -23,10 +24,18 @@ function page(found: PeerStatus): string {
   return [
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
+    ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],
     verdict(found),
     // A peer of an older release reports no problems.
     ...(found.problems ?? []).map(({ message }) => pc.yellow(`- ${message}`)),
   ].join('\n');
+}
+
+function versions(members: PeerStatus['members']): string {
+  const groups = [...Map.groupBy(members, ({ version }) => version ?? 'unknown')];
+  const names = (group: typeof members): string =>
+    groups.length === 1 ? 'every member' : group.map(({ name }) => name).join(', ');
+  return `Version: ${groups.map(([version, group]) => `${version} on ${names(group)}`).join('; ')}.`;
 }
 
 function verdict(found: PeerStatus): string {

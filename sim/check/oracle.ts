@@ -94,6 +94,7 @@ export const oracles = {
   'traffic-to-ready-only': 'a node routes a Service only to endpoints that are ready, or terminating but still serving',
   'dns-matches-state': 'a running peer resolves a Service to its cluster IP or ready endpoints, even without a quorum',
   'logs-are-true': 'the log of a container, read anywhere, is what it printed, or the beginning of it',
+  'level-is-supported': 'a feature level turns on only if every member supports it, and no older peer applies it',
   'no-resurrection': 'gossip about a peer never goes backwards, and only that peer can refute its death',
   'incarnation-grows': 'a peer\'s incarnation is above that of all its earlier runs',
   'beats-go-forward': 'no peer relays an older heartbeat than it relayed before',

@@ -149,6 +149,7 @@ function faultShapes(peers: number): FaultShapes {
       peer, port: oneOf(['any', 'disk', 'network', 'containers', 'clients']), calls: integer(0, 1_000_000),
     },
     'crash-leader': { writes: integer(0, 1_000_000) }, 'roll': { order: some, everyMs: number(1, dayMs) },
+    'upgrade': { order: some, everyMs: number(1, dayMs), to: oneOf(['current', 'previous']) },
     'slow-disk': { peer, conditions: diskConditions }, 'slow-leader': { conditions: diskConditions },
     'disk-fails': { peer, keeps: flag },
     'full-disk': { peer, roomBytes: count },

@@ -20,7 +20,7 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'pause': 3, 'roll': 1, 'move': 1,
   'slow-disk': 2, 'disk-fails': 1, 'full-disk': 1, 'rot': 1, 'misdirect': 0.5, 'wipe': 1, 'restore': 1,
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
-  'rough-return': 1,
+  'rough-return': 1, 'upgrade': 3,
 };
 
 /** Milliseconds. */
@@ -36,7 +36,7 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'rot': [50, 20_000], 'misdirect': [500, 20_000], 'wipe': [50, 20_000], 'restore': [1_000, 30_000],
   'clocks': [1_000, 60_000], 'rates': [1_000, 60_000], 'runtime': [5_000, 60_000], 'containers': [1, 2],
   'late': [5_000, 60_000], 'leave': [1_000, 40_000], 'replace': [1_000, 40_000],
-  'rough-return': [10_000, 30_000],
+  'rough-return': [10_000, 30_000], 'upgrade': [5_000, 30_000],
 };
 
 export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {
@@ -120,6 +120,11 @@ function drawFault(random: Random, fault: FaultClass, peers: number, timed: Time
     }
     case 'pause': return { ...timed, kind: 'pause', peer };
     case 'move': return { ...timed, kind: 'move', peer };
+    case 'upgrade': {
+      const all = shuffle(random, upTo(peers)), to = random.chance(1, 3) ? 'previous' : 'current';
+      const order = to === 'current' ? all : all.slice(0, random.between(1, peers));
+      return { ...timed, kind: 'upgrade', order, everyMs: Math.max(1, Math.floor(timed.forMs / order.length)), to };
+    }
     case 'roll': {
       const order = shuffle(random, upTo(peers));
       return { ...timed, kind: 'roll', order, everyMs: random.between(500, 20_000) };

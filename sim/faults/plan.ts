@@ -23,7 +23,7 @@ export const faultClasses = [
   'crash', 'crash-loop', 'crash-within', 'crash-leader', 'power', 'pause', 'roll', 'move',
   'slow-disk', 'disk-fails', 'full-disk', 'rot', 'misdirect', 'wipe', 'restore',
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
-  'rough-return',
+  'rough-return', 'upgrade',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
@@ -87,6 +87,9 @@ export type ProcessFault =
   | { readonly kind: 'pause'; readonly peer: number }
   /** The machine is moved: its peer is killed, and starts again under another address. */
   | { readonly kind: 'move'; readonly peer: number }
+  /** A `roll` after which the peers run another release. Those that are refused as too old are upgraded again. */
+  | { readonly kind: 'upgrade'; readonly order: readonly number[]; readonly everyMs: number;
+      readonly to: 'current' | 'previous' }
   /** As for an upgrade: every `everyMs` the next one is told to stop, and starts again after half of that. */
   | { readonly kind: 'roll'; readonly order: readonly number[]; readonly everyMs: number };
 

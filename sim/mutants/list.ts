@@ -9,10 +9,11 @@ import { raftMutants } from './raft.ts';
 import { retryMutants } from './retries.ts';
 import { schedulerMutants } from './scheduler.ts';
 import { workloadMutants } from './workloads.ts';
+import { upgradeMutants } from './upgrade.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
-  ...workloadMutants, ...retryMutants,
+  ...workloadMutants, ...retryMutants, ...upgradeMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

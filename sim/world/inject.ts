@@ -15,6 +15,7 @@ import { noFaults } from '../ports/containers.ts';
 import { diskFailure } from './world.ts';
 import { backUp } from './restore.ts';
 import type { World } from './world.ts';
+import { releases } from './upgrade.ts';
 
 /** Schedules every fault of the world's plan: all of it, so that what is scheduled later comes later. */
 export function injectFaults(world: World): void {
@@ -76,7 +77,7 @@ function begin(world: World, fault: Fault): End {
       machine.peers = () => world.machines.filter((other) => other !== machine).map(({ address }) => address);
       return release;
     }
-    case 'roll': return roll(world, fault);
+    case 'roll': case 'upgrade': return roll(world, fault);
     case 'slow-leader': {
       const peer = leaderOf(world)?.number;
       return peer === undefined ? nothing : harmDisk(world, { ...fault, kind: 'slow-disk', peer });
@@ -202,7 +203,8 @@ function crashAgain(world: World, { peer, everyMs }: FaultOf<'crash-loop'>): End
 }
 
 /** One machine after the other is told to stop, whether the one before it is back or not. */
-function roll(world: World, { order, everyMs }: FaultOf<'roll'>): End {
+function roll(world: World, fault: FaultOf<'roll' | 'upgrade'>): End {
+  const { order, everyMs } = fault;
   const { heap } = world, down = new Set<End>();
   let isOver = false;
   const turn = (n: number): void => {
@@ -210,6 +212,7 @@ function roll(world: World, { order, everyMs }: FaultOf<'roll'>): End {
     if (isOver || peer === undefined) return;
     const release = hold(world, peer);
     down.add(release);
+    if (fault.kind === 'upgrade') world.machine(peer).release = releases[fault.to];
     world.retire(peer);
     heap.at(heap.nowMs() + everyMs / 2, () => { if (down.delete(release)) release(); });
     heap.at(heap.nowMs() + everyMs, () => turn(n + 1));

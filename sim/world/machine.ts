@@ -45,6 +45,9 @@ import { checkVolumeCall } from '../check/volumes.ts';
 import { createTraffic } from '../ports/traffic.ts';
 import type { SimTraffic } from '../ports/traffic.ts';
 import type { Witness } from './witness.ts';
+import type { Release } from '../../cluster/release.ts';
+import type { LevelCheck } from '../check/levels.ts';
+import { foundingLevel, initialRelease, releaseConfig } from './upgrade.ts';
 
 export interface Machine {
   /** From 1. */
@@ -59,6 +62,8 @@ export interface Machine {
   furtherAddresses: readonly string[];
   /** The addresses that its operator gives it with `--peer` at each start. */
   peers?: () => readonly string[];
+  /** What it runs from its next start on. Undefined in a run without upgrades. */
+  release?: Release | undefined;
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly storage: SimStorage;
@@ -102,6 +107,7 @@ export interface Machine {
 export interface Life {
   readonly run: number;
   readonly peer: Peer;
+  readonly release?: Release | undefined;
   readonly clock: SimClock;
   readonly clients: SimClients;
   readonly dns: SimDns;
@@ -131,6 +137,7 @@ export interface MachineWorld {
   readonly trace: SimTrace;
   readonly checker: () => Checker;
   readonly report?: Report;
+  readonly levels?: LevelCheck;
   readonly canary: Canary | null;
   readonly witness: Witness | null;
   /** Of a cluster that is formed from the beginning. */
@@ -170,7 +177,7 @@ export function createMachine(
   const id = peerId(`12D3Sim${number}${generation === 0 ? '' : `r${generation}`}`);
   const machine: Machine = {
     number, id, name, hostIP, address: `${hostIP}:7400`, furtherAddresses: [], settings: [], wallJumpMs: 0,
-    driftPpm: null, fuse: createFuse(id), burnt: null,
+    driftPpm: null, fuse: createFuse(id), burnt: null, release: initialRelease(plan),
     disk: createDisk(scheduler, seed, plan.disks),
     storage: storageOf(world, () => machine, seed),
     host: createSimHost({
@@ -260,7 +267,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   };
   const life = {
     run, clock, clients, dns, detach: () => containers.detach(), paused: false, held: [], member: false,
-    stopped: null,
+    stopped: null, release: machine.release,
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse);
@@ -320,7 +327,7 @@ function foundingRecovery(
   if ((number !== 1 && plan.formed !== true) || rejoins || !empty) return recovery;
   const [founder, ...others] = members();
   if (founder === undefined) return recovery;
-  return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : []) };
+  return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : [], foundingLevel(plan)) };
 }
 
 function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () => string): PeerConfig {
@@ -329,7 +336,7 @@ function configOf(machine: Machine, { logBounds, formed }: FaultPlan, door: () =
   return {
     name: nodeName(name), hostIP, apiPort: 6443, version: 'v1.36.0',
     capacity: machineCapacity,
-    labels: { 'kubernetes.io/hostname': name }, nodeInfo: {}, logBounds,
+    labels: { 'kubernetes.io/hostname': name }, nodeInfo: {}, logBounds, ...releaseConfig(machine.release),
     peers: machine.peers?.() ?? [],
     join: founds ? null : { address: door(), token: `${token.id}.${token.secret}` },
     founding: !founds ? [] : [{
@@ -380,6 +387,7 @@ function recorded(port: DiskPort, world: MachineWorld, { id }: Machine): DiskPor
     ...port,
     write(write) {
       world.checker().wrote(id, write);
+      world.levels?.wrote(write.entries);
       world.witness?.wrote(id, write.token);
       port.write(write);
     },

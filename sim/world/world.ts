@@ -33,6 +33,8 @@ import { createOnce } from '../ports/once.ts';
 import { createTrace } from '../ports/trace.ts';
 import type { Note, SimTrace } from '../ports/trace.ts';
 import type { Witness } from './witness.ts';
+import { createLevelCheck } from '../check/levels.ts';
+import { releases } from './upgrade.ts';
 
 export interface World {
   readonly plan: FaultPlan;
@@ -106,8 +108,9 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     violation ??= { oracle, message, atMs: heap.nowMs(), event: events };
   };
   const once = createOnce(plan.peers);
+  const levels = createLevelCheck(report, heap.nowMs);
   const inner: MachineWorld = {
-    report,
+    report, levels,
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -143,6 +146,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   function carryThrough(at: Machine, life: Life, work: () => void): void {
     at.fuse.begin();
     guarded(at, work);
+    if (life.release !== undefined && life.member) levels.ran(at.id, life.release, life.peer.state());
     const observed = { id: at.id, name: at.name, log: life.peer.log, state: life.peer.state };
     if (at.fuse.blown) {
       checker.died(observed);
@@ -174,7 +178,10 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       return at.host.powerOff();
     }
     const excused = reason === toldReason || reason === diskFailure || reason === diskFull || !life.member;
-    if (!excused) return report('no-crash', `${at.name} stopped: ${reason}`);
+    // The operator does what the message says.
+    const isTooOld = life.release === releases.previous && reason.includes('Shoal is too old');
+    if (isTooOld) at.release = releases.current;
+    else if (!excused) return report('no-crash', `${at.name} stopped: ${reason}`);
     heap.at(heap.nowMs() + restartMs, () => start(at.number));
   }
 

@@ -160,6 +160,8 @@ const samples: readonly PeerMessage[] = [
   },
   { kind: 'flow-credit', flow: '7/3/0', bytes: 32_768 },
   { kind: 'flow-close', flow: '7/3/0' },
+  { kind: 'level-ask', id: 7 },
+  { kind: 'level-reply', id: 7, maxLevel: 2 },
   { kind: 'usage-ask', id: 7, pods: true },
   { kind: 'actors-ask', id: '3/7', selectors: ['scheduler', 'controllers/'] },
   { kind: 'actors-reply', id: '3/7', report: '{"actors":[]}' },

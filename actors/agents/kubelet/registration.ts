@@ -15,6 +15,7 @@ import type { Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
+import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
 
 export interface Registration {
   start(): void;
@@ -102,7 +103,7 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
     metadata: {
       ...stored.metadata,
       labels: { ...stored.metadata.labels, ...labels },
-      annotations: { ...stored.metadata.annotations, ...annotations },
+      annotations: { ...stored.metadata.annotations, ...upgradeAnnotations(stored), ...annotations },
     },
     status: { ...stored.status, ...status },
   };

@@ -1,0 +1,46 @@
+// Releases and the feature levels they support. A level names a set of rules that every member must follow, above
+// all for applying the log. A cluster moves to the next level at one entry of its log, and never back.
+
+export const featureLevels = {
+  /** Release 0.1.0, which knows nothing of levels. */
+  initial: 1,
+  /** Release 0.2.0: quotas count what a resized pod still holds, and the API accepts that release's fields. */
+  podResize: 2,
+} as const;
+
+export interface LevelRange { readonly minLevel: number; readonly maxLevel: number }
+export interface Release extends LevelRange { readonly version: string }
+
+export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
+/** A test keeps the version equal to that of package.json. */
+export const thisRelease: Release = { version: '0.2.0', minLevel: 1, maxLevel: featureLevels.podResize };
+
+/** Why a peer that supports `range` can't be in a cluster at `level`, or null if it can. */
+export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number): string | null {
+  if (level > maxLevel) {
+    return `this release of Shoal is too old: the cluster is at feature level ${level}, and it supports up to `
+      + `${maxLevel}; install the release that the other members run`;
+  }
+  if (level < minLevel) {
+    return `this release of Shoal is too new: the cluster is at feature level ${level}, and it needs at least `
+      + `${minLevel}; upgrade one release at a time`;
+  }
+  return null;
+}
+
+/**
+ * A joiner states its levels at the end of its nonce, much as TLS 1.3 signals versions in its random value. Release
+ * 0.1.0 rejects messages with extra fields but takes any nonce, and the handshake's proofs cover it.
+ */
+export function nonceWithLevels(nonce: string, { minLevel, maxLevel }: LevelRange): string {
+  const suffix = nonceMarker + [minLevel, maxLevel].map((level) => level.toString(16).padStart(2, '0')).join('');
+  return nonce.slice(0, -suffix.length) + suffix;
+}
+
+export function levelsInNonce(nonce: string): LevelRange {
+  if (!nonce.slice(0, -4).endsWith(nonceMarker)) return firstRelease;
+  return { minLevel: parseInt(nonce.slice(-4, -2), 16), maxLevel: parseInt(nonce.slice(-2), 16) };
+}
+
+/** "lvls" in ASCII. */
+const nonceMarker = '6c766c73';

@@ -1,0 +1,39 @@
+// The cluster's feature level, and what the operator has said about the next one.
+
+import { objectKey, resourceName } from '../ids.ts';
+import { createOp, newborn, updateOp } from '../objects/objects.ts';
+import type { Birth } from '../objects/objects.ts';
+import type { KubeObject } from '../objects/types.ts';
+import { get } from './query.ts';
+import { contentsOf } from './state.ts';
+import type { State } from './state.ts';
+import type { Op } from './types.ts';
+
+export const levelOf = (state: State): number => contentsOf(state).level;
+
+/** The index of the entry that turned the level on; 0 at the initial level. */
+export const levelIndexOf = (state: State): number => contentsOf(state).levelIndex;
+
+/** When the next level turns on, once every member supports it: after a delay, not at all, or at once. */
+export const upgradeModes = ['auto', 'hold', 'now'] as const;
+export type UpgradeMode = (typeof upgradeModes)[number];
+
+interface UpgradeSetting extends KubeObject { readonly mode: UpgradeMode; readonly atLevel: number }
+
+/** No path of the API leads to this resource. */
+const settings = resourceName('_shoal/settings');
+const name = 'upgrade';
+const key = objectKey(settings, '', name);
+
+/** A mode lapses when the level changes. */
+export function upgradeModeOf(state: State): UpgradeMode {
+  const stored = get<UpgradeSetting>(state, key);
+  return stored?.atLevel === levelOf(state) ? stored.mode : 'auto';
+}
+
+export function upgradeModeOp(state: State, mode: UpgradeMode, birth: Birth): Op {
+  const stored = get<UpgradeSetting>(state, key);
+  const setting = { mode, atLevel: levelOf(state) };
+  if (stored !== null) return updateOp(settings, stored, { ...stored, ...setting });
+  return createOp(settings, newborn({ apiVersion: 'v1', kind: 'Setting', metadata: { name }, ...setting }, birth));
+}
