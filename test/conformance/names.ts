@@ -38,6 +38,11 @@ const renamed: ReadonlyMap<string, string> = new Map([
     'Containers should be able to override the image\'s default arguments (container cmd)'],
   ['Kubectl client Kubectl logs should be able to retrieve and filter logs',
     'Kubectl logs logs should be able to retrieve and filter logs'],
+  ['Kubelet when scheduling a busybox Pod with hostAliases should write entries to /etc/hosts',
+    'Kubelet when scheduling an agnhost Pod with hostAliases should write entries to /etc/hosts'],
+  ['SchedulerPredicates validates that there is no conflict between pods with same hostPort but different hostIP'
+    + ' and protocol',
+    'HostPort validates that there is no conflict between pods with same hostPort but different hostIP and protocol'],
 ]);
 
 /** What stays of a name over the releases: without SIGs and labels in brackets. */

@@ -12,16 +12,14 @@ import type { Verdict } from './suite.ts';
 export type Mode = 'follower' | 'leaderKilled';
 
 export interface Seen {
-  readonly verdict: Verdict; readonly commit: string; readonly date: string;
-  /** Which kubectl the suite was given. */
-  readonly kubectl: string;
+  readonly verdict: Verdict; readonly commit: string;
+  /** What it ran on. */
+  readonly cluster: string;
   readonly why?: string;
 }
 
 export interface Results {
-  /** What the suite is, for people. */
-  readonly suite: string;
-  /** The keys of every test that it holds. */
+  /** The keys of every test that the suite holds. */
   readonly holds: readonly string[];
   readonly follower: Readonly<Record<string, Seen>>;
   readonly leaderKilled: Readonly<Record<string, Seen>>;
@@ -60,18 +58,11 @@ function seenOf(of: Readonly<Record<string, Seen>>, key: string): Seen | undefin
   return Object.hasOwn(of, key) ? of[key] : undefined;
 }
 
-function opening({ suite, follower, leaderKilled }: Results): string[] {
+function opening({ follower, leaderKilled }: Results): string[] {
   return [
     '# Conformance', '',
-    'Every conformance test of Kubernetes v1.36, and what was seen of it. `npm run conformance -- --table`',
-    'draws this page from `test/data/conformance/results.json` and from the test files;',
-    '`npm run conformance -- --suite e2e.test` runs the official suite against a cluster of its own and',
-    'saves what it says.', '',
-    `- **Suite**: ${suite}.`,
-    '  Three peers, containers as processes; the suite talks to a peer that does not lead. *Leader killed*:',
-    '  the same, and the leader is killed with SIGKILL half-way through for good.',
-    '  Before v1.24 a namespace’s default ServiceAccount named a Secret, and tests of that age wait for it:',
-    '  the command fills that in while the suite runs.',
+    'Every conformance test of Kubernetes v1.36 and its saved result. See docs/conformance.md.', '',
+    '- **Leader killed**: a run in which the leader is killed with SIGKILL half-way through.',
     '- **Own**: a test of the project’s own that names the conformance test and tries what it asks of the',
     '  API; it may be less than all of what the official test does.',
     '- **–**: not in that suite, or not run. What was renamed since v1.20 stands under its new name.',
@@ -80,11 +71,11 @@ function opening({ suite, follower, leaderKilled }: Results): string[] {
   ];
 }
 
-/** On which days, at which commits. */
+/** On which clusters, at which commits. */
 function runsOf(of: Results['follower']): string {
   const byRun = new Map<string, number>();
-  for (const { commit, date, kubectl } of Object.values(of)) {
-    const run = `${date} at ${commit} with kubectl ${kubectl}`;
+  for (const { commit, cluster } of Object.values(of)) {
+    const run = `${cluster} at ${commit}`;
     byRun.set(run, (byRun.get(run) ?? 0) + 1);
   }
   if (byRun.size === 0) return 'none yet';

@@ -1,0 +1,88 @@
+// The clusters that the official suite can run against.
+
+import { execFile, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { PeerStatus } from '../../actors/replication/status.ts';
+import { startCluster, until } from '../e2e/cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+
+/** An API server, and a place to run its clients. */
+export interface Endpoint {
+  readonly kubeconfig: string;
+  /** Starts a command in a process group of its own. */
+  spawn(command: readonly string[], logFile: string): ChildProcess;
+  kubectl(...args: readonly string[]): Promise<string>;
+}
+
+export interface Target {
+  /** Saved with each result. */
+  readonly name: string;
+  /** Asked before each test, because the leader may change. */
+  follower(): Promise<Endpoint>;
+  killLeader(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Three hosts with a Docker engine each, one of them behind a router. The peers' logs end up in `logs`. */
+export async function threeHosts(images: string, logs: string): Promise<Target> {
+  const cluster = await startHostCluster({ lans: [0, 0, 1], inMemory: true });
+  await Promise.all(cluster.peers.map((peer) => peer.ok(['docker', 'load', '--input', images])));
+  const running = new Set(cluster.peers);
+  const roles = () => until('a leader', async () => {
+    const peers = [...running];
+    const status = JSON.parse(await peers[0].kubectl('get', '--raw', '/shoal/v1/status')) as PeerStatus;
+    const leader = peers.find(({ name }) => status.members.some((member) => member.leader && member.name === name));
+    return leader && { leader, follower: peers.filter((peer) => peer !== leader)[0] };
+  }, patienceMs);
+  return {
+    name: '3 hosts',
+    follower: async () => (await roles()).follower,
+    async killLeader() {
+      const { leader } = await roles();
+      running.delete(leader);
+      await leader.stop('SIGKILL');
+    },
+    async close() {
+      for (const peer of cluster.peers) writeFileSync(join(logs, `${peer.name}.log`), peer.log());
+      await cluster.close();
+    },
+  };
+}
+
+export async function localPeers(peers: number, runtime: 'docker' | 'process'): Promise<Target> {
+  const cluster = await startCluster({ peers, runtime, oneApiPort: true });
+  return {
+    name: `${peers} local peers`,
+    async follower() {
+      const leader = await cluster.leader();
+      return localEndpoint(cluster.peers.filter((peer) => peer !== leader && peer.pid() !== 0)[0].kubeconfig);
+    },
+    killLeader: async () => (await cluster.leader()).kill(),
+    close: () => cluster.close(),
+  };
+}
+
+export function existingCluster(kubeconfig: string): Target {
+  return {
+    name: 'an existing cluster',
+    follower: async () => localEndpoint(kubeconfig),
+    killLeader: () => Promise.reject(new Error('--kill-leader does not work with --kubeconfig')),
+    close: async () => undefined,
+  };
+}
+
+function localEndpoint(kubeconfig: string): Endpoint {
+  return {
+    kubeconfig,
+    kubectl: async (...args) => (await promisify(execFile)('kubectl', ['--kubeconfig', kubeconfig, ...args])).stdout,
+    spawn([program, ...args], logFile) {
+      const log = openSync(logFile, 'a');
+      const child = spawn(program, args, { detached: true, stdio: ['ignore', log, log] });
+      closeSync(log);
+      return child;
+    },
+  };
+}
