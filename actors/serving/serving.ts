@@ -31,6 +31,7 @@ import { uuid } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
 import { createFairness, headersOf, place } from './fairness.ts';
 import type { Flows } from './flows.ts';
+import { createForwarding } from './forwarding.ts';
 import type { Proxies } from './proxies.ts';
 import type { LogStreams } from './streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
@@ -77,7 +78,7 @@ interface Seated { readonly flow: string; readonly headers: Readonly<Record<stri
 
 export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
-  const answering = createSlicing(), contention = createContention(core.defer);
+  const answering = createSlicing(), contention = createContention(core.defer), forwarding = createForwarding(core);
   const auditing = createAuditing(core), fairness = createFairness(core), { figures } = parts;
 
   function request(incoming: ApiRequest): void {
@@ -195,6 +196,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       case 'proxy':
         return parts.proxies.open(incoming.id, result.proxy, live.get(incoming.id)?.headers ?? {},
           (response) => respond(incoming.id, response));
+      case 'forward': {
+        const refusal = forwarding.open(incoming.id, asked.user.name, result.forward);
+        return refusal === null ? streams(incoming.id) : respond(incoming.id, refusal);
+      }
       case 'usage':
         return parts.usages.find(result.wanted, (found) => respond(incoming.id, result.render(found)));
       default: return unreachable(result);
@@ -317,7 +322,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed':
           return parts.flows.client(event);
         case 'request-closed':
-          gone(event.id);
+          gone(event.id, event.status);
+          forwarding.close(event.id);
           parts.callouts.close(event.id);
           parts.proxies.close(event.id);
           parts.watches.close(event.id);

@@ -23,9 +23,10 @@ import { discoveryPage } from './discovery/discovery.ts';
 import { evict } from './verbs/eviction.ts';
 import { podLogs } from './verbs/logs.ts';
 import { openapiPage } from './discovery/openapi/page.ts';
-import { inForm, negotiate, respond, warnedResponse } from './output/output.ts';
+import { inForm, negotiate, plainJson, respond, warnedResponse } from './output/output.ts';
 import { flag, parseQuery } from './model/query.ts';
 import type { Query } from './model/query.ts';
+import { proxy } from './verbs/proxy.ts';
 import { getObject, listObjects, pinnedRevision } from './verbs/read.ts';
 import { deleteCollection, deleteObject } from './verbs/remove.ts';
 import { registryOf } from './routing/registry.ts';
@@ -55,7 +56,7 @@ export function freshness(request: ApiRequest, state: State): Freshness {
   if (isProblem(found) || found.type !== 'resource' || isProblem(query)) return { type: 'local' };
   const creates = request.method === 'POST' && found.name === '' && found.resource.kind !== 'Binding';
   if (creates) return { type: 'local' };
-  if (!isRead(request)) return { type: 'linearizable' };
+  if (!isRead(request) || found.subresource === 'proxy') return { type: 'linearizable' };
   const token = query.get('continue') ?? '', wanted = query.get('resourceVersion') ?? '';
   // A list that is told as a watch is a list: informers that have lost the past begin with it.
   const lists = !isWatch(query) || flag(query, 'sendInitialEvents');
@@ -122,6 +123,10 @@ function answer(
     return discoveryPage(found.parts, request, query, context, registry, state)
       ?? openapiPage(found.parts, request, query, context, registry, state)
       ?? openidPage(found.parts, request, state, context) ?? noSuchPath();
+  }
+  if (found.type === 'resource' && found.subresource === 'proxy') {
+    // The Accept header is meant for the backend.
+    return proxy({ request, route: found, query, form: plainJson, state, context, audit });
   }
   const form = negotiate(request, query, found.type !== 'review');
   if (isProblem(form)) return form;

@@ -2,6 +2,7 @@
 
 import type { RequestId } from '../ids.ts';
 import type { ApiRequest, ApiResponse, Slices, StreamsRequest } from '../protocol/request.ts';
+import type { ForwardRequest } from '../protocol/forward.ts';
 import type { FlowChannel, FlowEnd, FlowInput } from '../flow.ts';
 
 /**
@@ -23,6 +24,8 @@ export interface ClientsPort {
   end(id: RequestId): void;
   /** The client may send `limits.flowWindowBytes` into each flow, then as many as are granted. */
   upgrade(id: RequestId, streams: StreamsRequest): void;
+  /** Instead of any other answer: connects the client to a backend. `request-closed` follows, with the status. */
+  forward?(id: RequestId, request: ForwardRequest): void;
   /** Ends a stream that is not whole, so that its client can tell. */
   breakOff(id: RequestId): void;
   flowOutput(id: RequestId, flow: number, channel: FlowChannel, data: Uint8Array): void;
@@ -36,7 +39,7 @@ export type ClientsEvent =
   /**
    * The client went away, or its stream was closed for being too slow. Nothing may be sent to it any more.
    */
-  | { readonly type: 'request-closed'; readonly id: RequestId }
+  | { readonly type: 'request-closed'; readonly id: RequestId; readonly status?: number }
   /** A streaming client has taken this many bytes since the last such event (for log streams' credit). */
   | { readonly type: 'request-drained'; readonly id: RequestId; readonly bytes: number }
   /** A client of port-forward wants one more connection. Numbers are never used twice within a request. */

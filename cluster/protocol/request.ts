@@ -7,6 +7,7 @@
 import type { NodeName, ObjectKey, RequestId, Revision } from '../ids.ts';
 import type { Change, Op, Outcome } from '../objects/commands.ts';
 import type { UsageFound, UsageWanted } from '../usage.ts';
+import type { ForwardRequest } from './forward.ts';
 import type { Address, Answers, Callout } from './call.ts';
 import type { Problem } from './status.ts';
 import type { KubeObject } from '../objects/types.ts';
@@ -130,6 +131,7 @@ type Result =
   | { readonly type: 'logs'; readonly logs: LogsRequest }
   | { readonly type: 'streams'; readonly streams: StreamsRequest }
   | { readonly type: 'proxy'; readonly proxy: ProxyRequest }
+  | { readonly type: 'forward'; readonly forward: ForwardRequest }
   /** Find out what these nodes use; what is found by then is rendered. */
   | { readonly type: 'usage'; readonly wanted: UsageWanted;
       readonly render: (found: UsageFound) => ApiResponse };

@@ -20,6 +20,10 @@ export interface Exchange {
   readonly socket: TLSSocket;
   /** `end` says that the whole body is here: it never comes if the client goes away first. */
   onBody(take: (part: Buffer) => void, end: () => void): void;
+  /** Lets a reader of `onBody` apply backpressure. */
+  readonly body?: Pick<Readable, 'pause' | 'resume'>;
+  /** Only for upgrade requests: hands over the socket, and returns what was already read from it. */
+  hijack?(): Buffer;
   /** Whatever its end was. */
   onClose(done: () => void): void;
   answer(response: ApiResponse): void;
@@ -33,6 +37,8 @@ export interface Exchange {
   lastOne(): void;
   /** Cuts the client off: its stream, or its connection where it has but one. */
   destroy(): void;
+  /** Like `destroy`, for protocols in which that could pass for the end of a complete response. */
+  abort?(): void;
 }
 
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): Exchange {
@@ -42,7 +48,7 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
     method: request.method ?? 'GET', target: request.url ?? '/', headers: request.headers,
     values: (name) => request.headersDistinct[name] ?? [],
     socket: request.socket as TLSSocket,
-    onBody: (take, end) => readBody(request, take, end),
+    body: request, onBody: (take, end) => readBody(request, take, end),
     onClose: (done) => { response.on('close', done); },
     answer({ status, headers, body }) {
       if (response.writableEnded || response.destroyed) return;
@@ -77,7 +83,7 @@ export function http2Exchange(
     method: String(headers[':method'] ?? 'GET'), target: String(headers[':path'] ?? '/'), headers,
     values: (name) => raw.filter((_, at) => at % 2 === 1 && raw[at - 1] === name),
     socket: stream.session?.socket as TLSSocket,
-    onBody: (take, end) => readBody(stream, take, end),
+    body: stream, onBody: (take, end) => readBody(stream, take, end),
     onClose: (done) => { stream.on('close', done); },
     answer({ status, headers: fields, body }) {
       if (gone()) return;
@@ -105,6 +111,7 @@ export function http2Exchange(
     },
     lastOne: () => { stream.session?.close(); },
     destroy: () => { stream.destroy(); },
+    abort: () => { stream.destroy(new Error('the response is incomplete')); },
   };
 }
 

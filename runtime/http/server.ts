@@ -57,6 +57,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
   const open = new Map<RequestId, Exchange>();
   /** The bearer token of a request, or null if it was authenticated by a certificate. */
   const credentials = new WeakMap<Exchange, string | null>();
+  const proxyStatuses = new WeakMap<Exchange, number>();
   const answers = createAnswers((id) => closed(id), destroy);
   const streams = createStreamClients(deliver);
   const callers = createCallers(), bodies = createBodies(), idle = createIdleConnections(idleMs);
@@ -107,7 +108,8 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
   function closed(id: RequestId): void {
     streams.forget(id);
     answers.forget(id);
-    if (open.delete(id)) deliver({ type: 'request-closed', id });
+    const exchange = open.get(id), status = exchange && proxyStatuses.get(exchange);
+    if (open.delete(id)) deliver({ type: 'request-closed', id, ...status === undefined ? {} : { status } });
   }
 
   /** Queues a part of a stream; a client that is too far behind is cut off. */
@@ -135,6 +137,17 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       for (const id of ids) chunk(id, data);
     },
     upgrade: (id, wanted) => streams.upgrade(id, wanted, closed),
+    forward(id, request) {
+      import('./proxy.ts').then(({ forward }) => {
+        const exchange = open.get(id);
+        if (exchange === undefined) return;
+        callers.answered(exchange, 200);
+        forward(exchange, request, (status) => proxyStatuses.set(exchange, status));
+      }).catch((error: unknown) => {
+        // HTTP/2 allows characters in paths and headers that HTTP/1.1 does not.
+        open.get(id)?.answer(failure(400, 'BadRequest', `cannot forward this request: ${String(error)}`));
+      });
+    },
     flowOutput: streams.output,
     flowEnd(id, flow, end) {
       // Of an exec or attach the peer has forgotten by now.

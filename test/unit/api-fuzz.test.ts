@@ -91,7 +91,7 @@ function send(world: ApiWorld, given: Given, watches: OpenWatch[]): number {
       answer.watch.bookmark(world.state().revision);
       watches.push({ watch: answer.watch, seen: answer.watch.from });
       return 200;
-    case 'logs': case 'streams': case 'proxy': return 200;
+    case 'logs': case 'streams': case 'proxy': case 'forward': return 200;
   }
 }
 

@@ -102,7 +102,7 @@ const isKept = (name: string): boolean =>
 
 type Headers = Record<string, string | readonly string[]>;
 
-function passedHeaders({ received, headers, sourceIP }: ApiRequest): Headers {
+export function passedHeaders({ received, headers, sourceIP }: ApiRequest): Headers {
   const found: Headers = {}, all = received ?? headers;
   const named = String(all['connection'] ?? '').toLowerCase().split(',').map((one) => one.trim());
   for (const [name, value] of Object.entries(all)) {

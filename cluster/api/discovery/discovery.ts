@@ -130,6 +130,7 @@ const reviewsOf = ({ group, version }: GroupVersion): readonly Announced[] =>
       ({ name: resource, group, version, kind, verbs: ['create'], namespaced: isLocal(kind) }));
 
 const authentication = { group: 'authentication.k8s.io', version: 'v1' } as const;
+const proxyVerbs = ['create', 'delete', 'get', 'patch', 'update'];
 const scaleKind = { group: 'autoscaling', version: 'v1', kind: 'Scale' } as const;
 
 /** What a subresource takes and gives: the object itself, or a kind of its own. */
@@ -149,6 +150,8 @@ function subresourcesOf(resource: Resource): readonly Announced[] {
       case 'finalize': return { name, group, version, kind, verbs: ['update'] };
       case 'exec': return { name, group, version, kind: 'PodExecOptions', verbs: ['create', 'get'] };
       case 'attach': return { name, group, version, kind: 'PodAttachOptions', verbs: ['create', 'get'] };
+      case 'proxy':
+        return { name, group, version, kind: `${kind}ProxyOptions`, verbs: proxyVerbs };
       case 'portforward':
         return { name, group, version, kind: 'PodPortForwardOptions', verbs: ['create', 'get'] };
     }

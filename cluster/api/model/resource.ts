@@ -86,7 +86,7 @@ export interface Storage {
 
 export type Subresource =
   'status' | 'scale' | 'log' | 'binding' | 'finalize' | 'approval' | 'token' | 'exec' | 'attach'
-    | 'portforward' | 'ephemeralcontainers' | 'eviction';
+    | 'portforward' | 'proxy' | 'ephemeralcontainers' | 'eviction';
 
 export interface Resource {
   /** Empty for the core group. */

@@ -21,7 +21,7 @@ const info = (object: KubeObject, field: string): string =>
 
 export const node: Resource = kind({
   group: '', version: 'v1', resource: 'nodes', singular: 'node', kind: 'Node', shortNames: ['no'],
-  namespaced: false, subresources: ['status'],
+  namespaced: false, subresources: ['status', 'proxy'],
   columns: [
     nameColumn,
     text('Status', 'Whether the node is ready and schedulable.', state),

@@ -19,7 +19,7 @@ const loose = (object: KubeObject): Loose<Pod> => object as Loose<Pod>;
 
 export const pod: Resource = kind({
   group: '', version: 'v1', resource: 'pods', singular: 'pod', kind: 'Pod', shortNames: ['po'],
-  categories: ['all'], subresources: ['status', 'log', 'binding', 'exec', 'attach', 'portforward',
+  categories: ['all'], subresources: ['status', 'log', 'binding', 'exec', 'attach', 'portforward', 'proxy',
     'ephemeralcontainers', 'eviction'],
   hasGeneration: true,
   columns: [

@@ -5,6 +5,7 @@ import { resourceName } from '../../ids.ts';
 import type { ResourceName } from '../../ids.ts';
 import type { Registry } from './registry.ts';
 import type { Resource } from '../model/resource.ts';
+import { splitProxyPath } from '../../protocol/forward.ts';
 import { badRequest, noSuchPath } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { ResourceRoute } from '../model/writing.ts';
@@ -42,6 +43,9 @@ export function route(path: string, registry: Registry): Route | Problem {
   } catch {
     return badRequest('the path has invalid percent-encoding');
   }
+  // What follows `proxy` is the backend's path.
+  const proxied = splitProxyPath(path);
+  if (proxied !== null && proxied.path !== '') return route(proxied.prefix, registry);
   if (parts.some((part) => part.includes('/') || part.includes('\0'))) return noSuchPath();
   const [root, ...rest] = parts;
   if (root === 'api' && rest[0] === 'v1' && rest.length > 1) {

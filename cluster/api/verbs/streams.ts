@@ -13,6 +13,7 @@ import { admission, validate } from '../admission/chain.ts';
 import type { Admission } from '../admission/chain.ts';
 import { containerOf } from './logs.ts';
 import { everyValue, flag } from '../model/query.ts';
+import { isProxyPath } from '../../protocol/forward.ts';
 import type { ApiRequest, ApiResult, StreamsRequest } from '../../protocol/request.ts';
 import { badRequest, isProblem, notFound } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
@@ -57,7 +58,7 @@ function connection(
 
 /** Whether it only opens streams, whatever its method: it changes nothing that the log holds. */
 export function opensStreams({ path }: ApiRequest): boolean {
-  return /^\/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+\/(exec|attach|portforward)$/.test(path);
+  return /^\/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+\/(exec|attach|portforward)$/.test(path) || isProxyPath(path);
 }
 
 type Opened = Wanted & Pick<StreamsRequest, 'container'>;

@@ -11,6 +11,7 @@ import { StringDecoder } from 'node:string_decoder';
 import type { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
 import { limits } from '../../../cluster/limits.ts';
+import { isProxyPath } from '../../../cluster/protocol/forward.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { ApiResponse, StreamsRequest } from '../../../cluster/protocol/request.ts';
 import type { Exchange } from '../exchange.ts';
@@ -27,9 +28,9 @@ import { lastWords, onceHeard, socketTransport, webSocketTransport } from './tra
 import type { Transport, TransportEvents } from './transport.ts';
 
 /** The values of `Upgrade` that are meant here; with any other the request is one like all others. */
-export function isUpgrade({ headers }: IncomingMessage): boolean {
+export function isUpgrade({ headers, url = '' }: IncomingMessage): boolean {
   const wanted = (headers.upgrade ?? '').toLowerCase();
-  return wanted === 'websocket' || wanted === 'spdy/3.1';
+  return wanted === 'websocket' || wanted === 'spdy/3.1' || (wanted !== 'h2c' && isProxyPath(url));
 }
 
 export interface UpgradeExchange extends Exchange {
@@ -151,6 +152,10 @@ export function upgradeExchange(request: IncomingMessage, socket: TLSSocket, hea
     onBody: (_take, end) => end(),
     onClose: (done) => { socket.on('close', done); },
     answer, begin, write,
+    hijack() {
+      answered = true;
+      return handOver().head;
+    },
     waiting: () => ws?.bufferedAmount ?? socket.writableLength,
     end() {
       if (ws === null) socket.end();

@@ -114,8 +114,8 @@ const remove: Operation = {
   action: 'delete', method: 'delete', does: 'delete', query: deleteQuery, takes: 'options', gives: 'status',
   codes: [200, 202],
 };
-const connectBy = (method: 'get' | 'post', query: readonly string[]): Operation => ({
-  action: 'connect', method, does: method === 'get' ? 'connectGet' : 'connectPost', query, takes: 'nothing',
+const connectBy = (method: string, query: readonly string[]): Operation => ({
+  action: 'connect', method, does: `connect${capital(method)}`, query, takes: 'nothing',
   gives: 'text', codes: [200],
 });
 
@@ -133,7 +133,8 @@ function subresourceOperations(name: string): readonly Operation[] {
     case 'exec': return execOperations(['command', ...streamQuery]);
     case 'attach': return execOperations(streamQuery);
     case 'portforward': return execOperations(['ports']);
-    case 'proxy': return execOperations(['path']);
+    case 'proxy':
+      return ['delete', 'get', 'head', 'options', 'patch', 'post', 'put'].map((method) => connectBy(method, ['path']));
     default: return [read, replace, patch];
   }
 }
@@ -183,7 +184,7 @@ function placesOf(resource: Resource): readonly Place[] {
     place(`${path}/{name}`, `${scope}${kind}`, operations(ofObject)),
     ...resource.subresources.map((sub) => ({
       ...place(`${path}/{name}/${sub}`, `${scope}${kind}${capital(sub)}`, subresourceOperations(sub)),
-      takes: subresourceKinds[sub] ?? takes,
+      takes: sub === 'proxy' ? own(`${kind}ProxyOptions`) : subresourceKinds[sub] ?? takes,
     })),
   ];
 }
