@@ -42,6 +42,7 @@ export type Answer =
   | { readonly type: 'watch'; readonly watch: WatchRequest }
   | { readonly type: 'logs'; readonly logs: LogsRequest }
   | { readonly type: 'streams'; readonly streams: StreamsRequest }
+  | Extract<ApiResult, { type: 'forward' }>
   | { readonly type: 'proxy'; readonly proxy: ProxyRequest };
 
 export interface ApiWorld {

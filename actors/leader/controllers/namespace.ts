@@ -50,7 +50,9 @@ export function emptyNamespace(state: State, key: string, context: ReconcileCont
   if (waitMs > 0 && waitMs <= 2 * limits.namespaceGraceMs) return { steps: [], requeueAfterMs: waitMs };
   const content = objectsInNamespace(state, namespace.metadata.name);
   const ops: Op[] = [];
-  for (const { key: inside, object } of content) {
+  // Pods go first, so that none outlives the NetworkPolicy or configuration that it runs under.
+  const pods = content.filter((each) => splitKey(each.key).resource === resources.pods);
+  for (const { key: inside, object } of pods.length > 0 ? pods : content) {
     if (ops.length >= limits.collectedPerCommand) break;
     const op = deletion(splitKey(inside).resource, object, { nowWallMs: context.nowWallMs });
     if (op !== null) ops.push(op);
@@ -89,7 +91,11 @@ function remaining(
   const told = (map: ReadonlyMap<string, number>, what: string): string =>
     [...map.keys()].sort().map((name) => `${name} ${what} ${map.get(name)} resource instances`).join(', ');
   const now = rfc3339(context.nowWallMs);
-  const first = withCondition(namespace.status?.conditions, {
+  const healthy = withCondition(namespace.status?.conditions, {
+    type: 'NamespaceDeletionContentFailure', status: 'False', reason: 'ContentDeleted',
+    message: 'All content successfully deleted, may be waiting on finalization',
+  }, now);
+  const first = withCondition(healthy, {
     type: 'NamespaceContentRemaining', status: 'True', reason: 'SomeResourcesRemain',
     message: `Some resources are remaining: ${told(counts, 'has')}`,
   }, now);
