@@ -43,7 +43,7 @@ npm run conformance -- --commands        runs every command of kubectl in comman
   --parallel N        how many tests run at once; [Serial] tests always run alone (default: 8)
   --kill-leader       kill -9 the leader half-way through
   --kubectl PATH      the kubectl to run; tests of the suite want one of its age (default: kubectl)
-  --logs DIR          where each test's output goes (default: a new temporary directory)`;
+  --logs DIR          where the suite's output goes (default: a new temporary directory)`;
 
 const parseFlags = () => parseArgs({ options: {
   suite: { type: 'string' }, table: { type: 'boolean' }, commands: { type: 'boolean' },

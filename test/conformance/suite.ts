@@ -1,5 +1,5 @@
-// Lists and runs the tests of the official suite. Each test gets a process and a log of its own, so several can run
-// at once and one that hangs affects no other.
+// Lists and runs the tests of the official suite. Several of its processes run at once, each with a batch of tests.
+// A test that its batch never reported is run again alone, so one that hangs costs no other its verdict.
 
 import { execFileSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -26,8 +26,11 @@ export interface SuiteRun {
   verdict(name: string, verdict: Verdict, why: string): void;
 }
 
+/** Starting the suite's program costs about two seconds of CPU time, more than most tests do. */
+const batchSize = 6;
+
 const running = new Set<ChildProcess>();
-let ended = false;
+let ended = false, batches = 0;
 
 export function endSuites(): void {
   ended = true;
@@ -55,46 +58,70 @@ export async function runSuite(names: readonly string[], options: SuiteRun): Pro
     if (name.includes('[Serial]')) return 'serial';
     return /\[Slow\]|Probing container/.test(name) ? 'slow' : 'other';
   });
-  const drain = async (queue: Iterable<string>): Promise<void> => {
-    for (const name of queue) if (!ended) await runTest(name, options);
+  const drain = async (queue: Iterable<readonly string[]>): Promise<void> => {
+    for (const batch of queue) await runBatch(batch, options);
   };
-  const shared = [...slow, ...other].values();
+  const shared = [...batchesOf(slow, slow.length / 2), ...batchesOf(other, options.parallel)].values();
   await Promise.all(Array.from({ length: options.parallel }, () => drain(shared)));
-  await drain(serial);
+  await drain(batchesOf(serial, 1));
 }
 
-async function runTest(name: string, options: SuiteRun): Promise<void> {
-  const endpoint = await options.target.follower();
+/** Deals the tests out in turn, because neighbours in the list take similarly long. */
+function batchesOf(names: readonly string[], batchesMin: number): string[][] {
+  const count = Math.ceil(Math.max(batchesMin, names.length / batchSize));
+  return [...Map.groupBy(names, (_, i) => i % count).values()];
+}
+
+async function runBatch(names: readonly string[], options: SuiteRun): Promise<void> {
   if (ended) return;
-  const log = join(options.logs, `${keyOf(name).replace(/\W+/g, '-').slice(0, 240)}.log`);
+  const { exitCode, output } = await runProgram(names, options), reports = reportsIn(output);
+  for (const name of names) {
+    const report = reports.get(keyOf(name));
+    if (report !== undefined) options.verdict(name, report.verdict, report.why);
+    else if (ended) continue;
+    else if (names.length > 1) await runBatch([name], options);
+    else if (exitCode === null) options.verdict(name, 'hung', `no result after ${options.perTestMs / 1_000} s`);
+    else options.verdict(name, exitCode === 0 ? 'skipped' : 'failed', failureIn(output));
+  }
+}
+
+/** The exit code is null if the program had to be killed. */
+async function runProgram(names: readonly string[], options: SuiteRun) {
+  const endpoint = await options.target.follower();
+  const log = join(options.logs, `batch-${batches += 1}.log`);
   rmSync(log, { force: true });
   const child = endpoint.spawn([
-    options.program, '-ginkgo.noColor', '-ginkgo.v', `-ginkgo.focus=${focusOf([name])}`, '-provider=skeleton',
+    options.program, '-ginkgo.noColor', '-ginkgo.v', `-ginkgo.focus=${focusOf(names)}`, '-provider=skeleton',
     `-kubeconfig=${endpoint.kubeconfig}`, `-kubectl-path=${options.kubectl}`,
     '-e2e-verify-service-account=false', '-node-schedulable-timeout=1m', '-system-pods-startup-timeout=1m',
     `-allowed-not-ready-nodes=${options.notReadyNodes}`,
   ], log);
   running.add(child);
-  let hung = false;
-  const timer = setTimeout(() => {
-    hung = true;
-    endGroup(child);
-  }, options.perTestMs);
-  const naming = name.includes('removed when a namespace is deleted') ? nameTokenSecrets(endpoint, child) : null;
-  const [code] = await once(child, 'exit');
+  const timer = setTimeout(() => endGroup(child), options.perTestMs * Math.min(names.length, 2));
+  const needsSecrets = names.some((name) => name.includes('removed when a namespace is deleted'));
+  const naming = needsSecrets ? nameTokenSecrets(endpoint, child) : null;
+  const [exitCode] = await once(child, 'exit');
   clearTimeout(timer);
   endGroup(child);
   running.delete(child);
   await naming;
-  if (hung) options.verdict(name, 'hung', `no result after ${options.perTestMs / 1_000} s`);
-  else if (!ended) options.verdict(name, ...verdictOf(code, readFileSync(log, 'utf8')));
+  return { exitCode, output: readFileSync(log, 'utf8') };
 }
 
-export function verdictOf(exitCode: number, output: string): [verdict: Verdict, why: string] {
-  if (exitCode === 0) return [output.includes('{"msg":"PASSED ') ? 'passed' : 'skipped', ''];
-  const failure = /FAIL: (.*(?:\n .*)*)/.exec(output)?.[1] ?? `exit status ${exitCode}`;
-  return ['failed', failure.replace(/\s+/g, ' ').slice(0, 300)];
+/** By key. The program prints a line of JSON after each test's output. */
+export function reportsIn(output: string): Map<string, { verdict: Verdict; why: string }> {
+  const reports = new Map();
+  let start = 0;
+  for (const { 1: word, 2: name, index } of output.matchAll(/\{"msg":"(PASSED|FAILED) ((?:[^"\\]|\\.)*)"/g)) {
+    const why = word === 'PASSED' ? '' : failureIn(output.slice(start, index));
+    reports.set(keyOf(JSON.parse(`"${name}"`)), { verdict: word.toLowerCase(), why });
+    start = index;
+  }
+  return reports;
 }
+
+const failureIn = (output: string): string =>
+  (/FAIL: (.*(?:\n .*)*)/.exec(output)?.[1] ?? '').replace(/\s+/g, ' ').slice(0, 300);
 
 /**
  * Two tests of namespace deletion first wait until the default ServiceAccount names a token Secret, as it did before

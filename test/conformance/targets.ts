@@ -20,7 +20,7 @@ export interface Endpoint {
 export interface Target {
   /** Saved with each result. */
   readonly name: string;
-  /** Asked before each test, because the leader may change. */
+  /** Asked before each batch of tests, because the leader may change. */
   follower(): Promise<Endpoint>;
   killLeader(): Promise<void>;
   close(): Promise<void>;
