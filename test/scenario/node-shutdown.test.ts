@@ -6,25 +6,25 @@ import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady }
 
 const podsPath = '/api/v1/namespaces/default/pods';
 
-/** Three peers with a replica each, and bare pods on the leader that sleep in their preStop hooks. */
-function cluster(hookSeconds) {
+/** Three peers with a Deployment, and bare pods on the leader that sleep in their preStop hooks. */
+function cluster(hookSeconds, replicas) {
   const scene = createScene(calmPlan(1, 3));
   scene.form();
   const host = scene.leader();
-  accepted(scene.call(1, 'POST', deploymentsPath, deployment('web', 3)), 201);
+  accepted(scene.call(1, 'POST', deploymentsPath, deployment('web', replicas)), 201);
   const containers = [{ name: 'app', image: 'shoal/app:1', lifecycle: { preStop: { sleep: { seconds: hookSeconds } } } }];
   const kinds = { bare: {}, once: { restartPolicy: 'Never' }, critical: { priorityClassName: 'system-node-critical' } };
   const create = (name, spec) =>
     accepted(scene.call(1, 'POST', podsPath, { metadata: { name }, spec: { nodeName: host.name, containers, ...spec } }), 201);
   for (const [name, spec] of Object.entries(kinds)) create(name, spec);
-  scene.until('all pods are ready', () => scene.pods().filter(isReady).length === 6, 60_000);
+  scene.until('all pods are ready', () => scene.pods().filter(isReady).length === 3 + replicas, 60_000);
   const pod = (name) => scene.pods().find(({ metadata }) => metadata.name === name);
   const runs = (name) => pod(name).status.containerStatuses?.[0].state.running !== undefined;
   return { scene, host, pod, runs, create };
 }
 
 test('pods run their hooks, critical ones stop last, replicas move, and bare pods survive the reboot', () => {
-  const { scene, host, pod, runs, create } = cluster(10);
+  const { scene, host, pod, runs, create } = cluster(10, 3);
   host.life.peer.shutDown({ ordinaryMs: 60_000, criticalMs: 30_000 });
   create('late', {});
   scene.pass(8_000);
@@ -51,7 +51,7 @@ test('pods run their hooks, critical ones stop last, replicas move, and bare pod
 
 for (const fault of ['none', 'no quorum', 'no runtime']) {
   test(`slow pods don't hold up the host (fault: ${fault})`, () => {
-    const { scene, host, runs } = cluster(29);
+    const { scene, host, runs } = cluster(29, 0);
     const others = [1, 2, 3].filter((number) => number !== host.number);
     if (fault === 'no quorum') scene.strike({ kind: 'power', peers: others, forMs: 60_000 });
     if (fault === 'no runtime') scene.strike({ kind: 'runtime-down', peer: host.number, forMs: 60_000 });
