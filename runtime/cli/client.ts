@@ -104,6 +104,9 @@ export function openClient(flags: ClientFlags): Client {
   };
 }
 
+/** A client of the peer in `dir` that never fails over to another member. */
+export const openLocalClient = (dir: string): Client => openClient({ dir, server: openClient({ dir }).server });
+
 function exchange(
   url: URL, method: string, tls: { ca: Buffer; cert: Buffer; key: Buffer }, body: unknown, connectMs: number,
 ): Promise<Answer> {

@@ -14,6 +14,7 @@ import {
 import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
 import { addCompletion } from './completion.ts';
 import type { DevFlags } from './dev.ts';
+import { addHostCommands } from './host-commands.ts';
 import { leave } from './leave.ts';
 import { recover } from './recover.ts';
 import { addRehearse } from './rehearse.ts';
@@ -102,6 +103,8 @@ peerFlags(program.command('join').description('run a new peer that joins a clust
   .requiredOption('--token <token>', 'a join token from `shoal token create`'))
   .action(async (address: string, flags: StartFlags & { token: string }) =>
     (await import('./start.ts')).join(address, flags));
+
+addHostCommands(program, peerFlags);
 
 const token = program.command('token').description('manage join tokens');
 clientFlags(token.command('create').description('create a join token and print it')

@@ -42,7 +42,7 @@ export async function reset(flags: ResetFlags): Promise<void> {
 }
 
 /** Deletes only what a peer creates: the directory may hold other files. */
-async function removePeer(dir: string, deleteVolumes: boolean): Promise<void> {
+export async function removePeer(dir: string, deleteVolumes: boolean): Promise<void> {
   await removePodsOrFail(dir, console.log);
   const volumes = join(dir, 'volumes');
   for (const path of [join(dir, 'runtime'), join(dir, 'pods'), ...deleteVolumes ? [volumes] : []]) {

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { toolEnvironment } from '../ports/podnetwork/launcher.ts';
+import { toolEnvironment } from './podnetwork/launcher.ts';
 
 export interface ToolResult {
   readonly ok: boolean;

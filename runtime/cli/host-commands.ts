@@ -1,0 +1,59 @@
+// The flags of `shoal install`, `uninstall` and `doctor`, and `--config`, which `start` and `join` have too.
+
+import { existsSync } from 'node:fs';
+import { Command, Option } from 'commander';
+import { address } from './arguments.ts';
+import { servicePaths } from './service-unit.ts';
+
+export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
+  const peerOptions = peerFlags(new Command()).options;
+  const memberHelp = 'host:port of a member of the cluster to join';
+
+  const install = peerFlags(program.command('install'))
+    .description('run a peer as a systemd service; repeat it to change flags or to upgrade')
+    .argument('[address]', `${memberHelp} (default: create a cluster)`, address)
+    .addOption(new Option('--token <token>', 'a join token from `shoal token create`').env('SHOAL_TOKEN'))
+    .option('--token-file <file>', 'read the token from this file; - is standard input')
+    .option('--skip-checks', 'install even if a check of `shoal doctor` fails');
+  // The service's configuration file stores arguments as they were typed, and commander keeps only parsed values.
+  const typed = new Map<Option, readonly string[]>();
+  for (const option of peerOptions) {
+    install.on(`option:${option.name()}`, (arg?: string) =>
+      typed.set(option, [...typed.get(option) ?? [], arg ?? 'true']));
+  }
+  install.action(async (member: string | undefined) => {
+    const config = (await import('./service-config.ts')).mergeServiceConfig(install, peerOptions, typed);
+    await (await import('./install.ts')).install(member, install.opts(), config);
+  });
+
+  program.command('uninstall').description('leave the cluster and remove the service, its pods and its data')
+    .option('--keep-data', 'remove only the service; the peer stays a member and its pods keep running')
+    .addOption(new Option('--delete-volumes', 'also delete its persistent volumes').conflicts('keepData'))
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (_, command: Command) => (await import('./uninstall.ts')).uninstall(command.opts()));
+
+  const doctor = peerFlags(program.command('doctor'))
+    .description('check whether this machine can run a peer, and say how to fix it')
+    .argument('[address]', memberHelp, address)
+    .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text'));
+  doctor.action(async (member: string | undefined) => {
+    const isForService = doctor.getOptionValueSource('dir') === 'default' && process.getuid?.() === 0;
+    if (isForService && existsSync(servicePaths.config)) {
+      await applyFile(doctor, servicePaths.config, peerOptions);
+      (await import('./systemd.ts')).useServiceEnvironment();
+    }
+    await (await import('./doctor.ts')).doctor(member, doctor.opts());
+  });
+
+  const foreground = program.commands.filter((command) => ['start', 'join'].includes(command.name()));
+  for (const command of [...foreground, install, doctor]) {
+    command.option('-c, --config <file>', 'read flags from this YAML file; the command line wins')
+      .hook('preAction', () => applyFile(command, command.getOptionValue('config'), peerOptions));
+  }
+}
+
+async function applyFile(command: Command, path: string | undefined, options: readonly Option[]): Promise<void> {
+  if (path === undefined) return;
+  const { applyConfig, readConfig } = await import('./config-file.ts');
+  applyConfig(command, readConfig(path, options));
+}

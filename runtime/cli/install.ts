@@ -1,0 +1,132 @@
+// `shoal install`: sets up a peer as a systemd service and waits until its node is Ready.
+//
+// The service always runs `shoal start`. A join token reaches it through the peer's settings file, which only root
+// can read and which drops the token once the peer is a member.
+
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { conditionOf } from '../../cluster/objects/conditions.ts';
+import type { Node } from '../../cluster/objects/types.ts';
+import { formatFindings, hasFailures } from '../doctor/finding.ts';
+import { nodeFlags } from '../node-flags.ts';
+import { readSettings, writeSettings } from '../settings.ts';
+import type { Settings } from '../settings.ts';
+import { WrongCall } from './arguments.ts';
+import { openLocalClient } from './client.ts';
+import { examine } from './doctor.ts';
+import { shutdownGrace } from './host-shutdown.ts';
+import { runningPeer } from './pid.ts';
+import { environmentText, serviceName, servicePaths, unitText } from './service-unit.ts';
+import { merged, prepareJoin } from './start.ts';
+import type { StartFlags } from './start.ts';
+import { installedDirectory, journalSince, servicePid, systemctl, useServiceEnvironment } from './systemd.ts';
+
+export interface InstallFlags extends StartFlags {
+  readonly token?: string;
+  readonly tokenFile?: string;
+  readonly skipChecks?: boolean;
+}
+
+/** Enough for a slow machine to copy a large state. */
+const readyTimeoutMs = 300_000;
+const readyPollMs = 1_000;
+
+/** `config` is the new text of the service's configuration file. */
+export async function install(member: string | undefined, given: InstallFlags, config: string): Promise<void> {
+  const dir = resolve(given.dir), flags = { ...given, dir };
+  await refuseOtherPeer(dir);
+  useServiceEnvironment();
+  const environment = environmentText(process.env);
+  const through = await joinTarget(member, flags);
+  const settings = await merged(flags, through), grace = shutdownGrace(settings);
+  const unit = unitText({
+    command: [process.execPath, ...nodeFlags, ...process.argv.slice(1, 2)], dir,
+    shutdownGraceMs: grace === null ? 0 : grace.ordinaryMs + grace.criticalMs,
+  });
+  if (flags.skipChecks !== true) await preflight(dir, settings, through?.address);
+
+  if (through !== null) {
+    // An earlier attempt may still be trying another address or token.
+    if (existsSync(servicePaths.unit)) await systemctl('stop', serviceName);
+    writeSettings(dir, await prepareJoin(through.address, { ...flags, token: through.token }));
+  } else if (readSettings(dir) === null) writeSettings(dir, settings);
+  writeAtomically(servicePaths.config, config, 0o600);
+  if (environment !== '' && !existsSync(servicePaths.environment)) {
+    writeAtomically(servicePaths.environment, environment, 0o600);
+  }
+  writeAtomically(servicePaths.unit, unit, 0o644);
+  console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
+  await startService(dir, settings.name);
+  console.log(`${settings.name} is Ready, and starts at boot.\n`);
+  console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
+}
+
+async function refuseOtherPeer(dir: string): Promise<void> {
+  const installed = installedDirectory() ?? dir, pid = runningPeer(dir);
+  if (installed !== dir) {
+    throw new Error(`the service keeps its data in ${installed}; to use ${dir}, run \`shoal uninstall\` first`);
+  }
+  if (pid !== null && pid !== await servicePid()) {
+    throw new Error(`the peer in ${dir} is running as process ${pid}; stop it first (its pods keep running)`);
+  }
+}
+
+/** Null if the peer creates a cluster or has joined already. */
+export async function joinTarget(address: string | undefined, flags: InstallFlags): Promise<Settings['join']> {
+  const stored = readSettings(flags.dir), { tokenFile } = flags;
+  if (address === undefined) {
+    const meansToJoin = stored === null && (flags.token ?? tokenFile ?? flags.peer?.[0]) !== undefined;
+    if (meansToJoin) throw new WrongCall('to join a cluster, name one of its members: shoal install HOST:7443');
+    return null;
+  }
+  if (stored?.membership === 'member') {
+    if (stored.peers?.includes(address) === true) return null;
+    throw new Error(`${stored.name} is already a member of a cluster; leave out the address to keep it there, `
+      + 'or remove it first with `shoal uninstall` or `shoal reset`');
+  }
+  let { token } = flags;
+  if (tokenFile !== undefined) token = tokenFile === '-' ? await readAll(process.stdin) : readFileSync(tokenFile, 'utf8');
+  if (token === undefined) throw new WrongCall('joining needs a token: pass --token-file, or set SHOAL_TOKEN');
+  return { address, token: token.trim() };
+}
+
+async function preflight(dir: string, settings: Settings, member: string | undefined): Promise<void> {
+  const problems = (await examine(dir, settings, member)).filter(({ status }) => status !== 'ok');
+  if (problems.length > 0) console.log(formatFindings(problems));
+  if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
+}
+
+function writeAtomically(path: string, text: string, mode: number): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.new`, text, { mode, flush: true });
+  renameSync(`${path}.new`, path);
+}
+
+async function startService(dir: string, name: string): Promise<void> {
+  const startedMs = Date.now();
+  await systemctl('daemon-reload');
+  await systemctl('enable', '--no-reload', serviceName);
+  await systemctl('restart', serviceName);
+  const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
+  while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
+    if (await isReady(dir, name)) return;
+    await sleep(readyPollMs);
+  }
+  console.error(await journalSince(startedMs));
+  if (timeout.aborted) throw new Error(`the service runs, but ${name} is not Ready yet; see \`journalctl -u shoal\``);
+  // A refused newcomer would fail again at every restart.
+  if (readSettings(dir)?.membership !== 'member') await systemctl('disable', '--now', serviceName);
+  throw new Error('the peer exited; fix the cause above and run `shoal install` again');
+}
+
+async function isReady(dir: string, name: string): Promise<boolean> {
+  try {
+    const { body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
+    // A warning means that the answer comes from stored state, without a quorum.
+    return warning === '' && conditionOf((JSON.parse(body) as Node).status?.conditions, 'Ready')?.status === 'True';
+  } catch {
+    return false;
+  }
+}

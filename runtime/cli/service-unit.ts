@@ -1,0 +1,79 @@
+// The systemd unit that `shoal install` writes, and where the service keeps its files.
+
+export const serviceName = 'shoal.service';
+
+export const servicePaths = {
+  unit: `/etc/systemd/system/${serviceName}`,
+  config: '/etc/shoal/config.yaml',
+  environment: '/etc/shoal/environment',
+  cache: '/var/cache/shoal',
+} as const;
+
+export interface UnitOptions {
+  /** The words that run `shoal`, beginning with an absolute path. */
+  readonly command: readonly string[];
+  readonly dir: string;
+  readonly shutdownGraceMs: number;
+}
+
+/** Time beyond the pods' grace period to kill stragglers, hand over leadership and close the log. */
+const stopMarginSeconds = 45;
+
+export function unitText({ command, dir, shutdownGraceMs }: UnitOptions): string {
+  const words = [...command, 'start', '--config', servicePaths.config, '--dir', dir];
+  const unsafe = words.find((word) => /["'\\$%\p{Cc}]/u.test(word));
+  if (unsafe !== undefined) {
+    throw new Error(`${JSON.stringify(unsafe)} can't be used in a systemd unit; choose a path without quotes, \\, $ or %`);
+  }
+  return `# Written by \`shoal install\`, which overwrites it. Use \`systemctl edit shoal\` for your own changes.
+
+[Unit]
+Description=Shoal peer
+Wants=network-online.target
+# A shutdown stops units in reverse order, so the peer can still stop its pods gracefully.
+After=network-online.target remote-fs.target time-sync.target dbus.service
+After=docker.service containerd.service podman.socket podman.service
+RequiresMountsFor=${quoted(dir)}
+# In an empty directory, the peer would create a new cluster.
+AssertPathExists=${dir}/settings.json
+StartLimitIntervalSec=0
+X-DataDirectory=${dir}
+
+[Service]
+Type=exec
+ExecStart=${words.map(quoted).join(' ')}
+Environment=NODE_COMPILE_CACHE=${servicePaths.cache}
+EnvironmentFile=-${servicePaths.environment}
+CacheDirectory=shoal
+SyslogIdentifier=shoal
+Restart=on-failure
+RestartSec=2
+# Exit code 2 means that the configuration is invalid.
+RestartPreventExitStatus=2
+TimeoutStopSec=${Math.ceil(shutdownGraceMs / 1000) + stopMarginSeconds}
+# Stop only the peer. Pods of the process runtime and the fencing watchdog must outlive it.
+KillMode=process
+# A pod that runs out of memory must not stop the service.
+OOMPolicy=continue
+OOMScoreAdjust=-999
+# Let the peer create cgroups for process pods. DelegateSubgroup needs systemd 254.
+Delegate=yes
+DelegateSubgroup=peer
+TasksMax=infinity
+LimitNOFILE=1048576
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** Null if `shoal install` didn't write this unit. */
+export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirectory=(.+)$/m.exec(unit)?.[1] ?? null;
+
+/** The variables that the peer must see as the installer does, as an EnvironmentFile. Empty if none is set. */
+export function environmentText(env: NodeJS.ProcessEnv): string {
+  const names = Object.keys(env).filter((name) => /^DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)$/.test(name));
+  return names.sort().map((name) => `${name}="${env[name]?.replace(/["\\$`]/g, '\\$&')}"\n`).join('');
+}
+
+const quoted = (word: string): string => word.includes(' ') ? `"${word}"` : word;

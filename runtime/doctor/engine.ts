@@ -1,0 +1,28 @@
+// Checks the container runtime that the peer would use.
+
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { findEngine, otherSockets } from '../ports/docker/discovery.ts';
+import type { Settings } from '../settings.ts';
+import { findingsOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import { localHost } from './host.ts';
+
+const { ok, warn, fail } = findingsOf('engine');
+
+export async function checkEngine(dir: string, settings: Settings): Promise<Finding> {
+  const { runtime, engine } = settings;
+  if (runtime === 'process') return ok('none needed: pods run as processes');
+  const found = await findEngine(dockerSockets(dir, engine !== null));
+  if ('version' in found) return ok(`Docker ${found.version}`);
+  const fix = 'install Docker and run `systemctl enable --now docker`, set DOCKER_HOST, or use --runtime containerd';
+  if (runtime === 'docker' || engine !== null) return fail(found.problem, fix);
+  return warn(`${found.problem}, so pods would run as processes, without isolation`, fix);
+}
+
+/** Those that `selectEngine` would try. */
+function dockerSockets(dir: string, usedBefore: boolean): (string | undefined)[] {
+  if (process.env['DOCKER_HOST']) return [undefined];
+  if (usedBefore) return [localHost.read(join(dir, 'runtime/docker-socket')) ?? undefined];
+  return [undefined, ...otherSockets(process.env, homedir())];
+}

@@ -1,0 +1,59 @@
+// Checks the operating system: network tools, kernel modules, cgroups and the clock.
+
+import { findingsOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import type { Host } from './host.ts';
+
+const tools = [
+  { program: 'nft', flag: '--version', from: 'nftables', severity: 'fail', needs: 'Services and NetworkPolicies' },
+  { program: 'ip', flag: '-V', from: 'iproute2', severity: 'fail', needs: 'pod addresses and routes' },
+  { program: 'conntrack', flag: '--version', from: 'conntrack', severity: 'warn', needs: 'UDP Services' },
+] as const;
+
+export async function checkTools(host: Host): Promise<Finding[]> {
+  const report = findingsOf('tools'), problems: Finding[] = [];
+  for (const { program, flag, from, severity, needs } of tools) {
+    if (await host.run(program, flag) !== null) continue;
+    problems.push(report[severity](`${program} is missing; ${needs} need it`, `install the package ${from}`));
+  }
+  return problems.length > 0 ? problems : [report.ok(tools.map(({ program }) => program).join(', '))];
+}
+
+const modules = ['bridge', 'veth', 'br_netfilter', 'nf_tables', 'nf_conntrack', 'nf_nat', 'vxlan'];
+
+export async function checkModules(host: Host): Promise<Finding> {
+  const { ok, warn, fail } = findingsOf('modules'), missing: string[] = [];
+  for (const name of modules) {
+    if (!host.exists(`/sys/module/${name}`) && await host.run('modprobe', '--dry-run', name) === null) missing.push(name);
+  }
+  if (missing.length === 0) return ok(modules.join(', '));
+  const release = host.read('/proc/sys/kernel/osrelease')?.trim();
+  // Only the index lists the modules that are built in.
+  if (!host.exists(`/lib/modules/${release}/modules.dep`)) {
+    return warn(`can't tell whether the kernel has ${missing.join(', ')}, because /lib/modules/${release} has no index`,
+      'reboot if the kernel was upgraded; in a container, load these modules on the host');
+  }
+  const fix = `install kmod and the kernel's extra modules (on Ubuntu, linux-modules-extra-${release})`;
+  if (missing.join() === 'vxlan') return warn('vxlan is missing, so all nodes must share a LAN', fix);
+  return fail(`the pod network needs ${missing.join(', ')}`, fix);
+}
+
+const controllers = ['cpu', 'memory', 'pids'];
+
+export function checkCgroups(host: Host): Finding {
+  const { ok, warn } = findingsOf('cgroups');
+  const unified = host.read('/sys/fs/cgroup/cgroup.controllers')?.split(/\s+/);
+  const missing = controllers.filter((name) => !(unified?.includes(name) ?? host.exists(`/sys/fs/cgroup/${name}/tasks`)));
+  if (missing.length === 0) return ok(`${unified === undefined ? 'v1' : 'v2'} with ${controllers.join(', ')}`);
+  return warn(`no controller for ${missing.join(', ')}, so such limits of pods are not enforced`,
+    'remove cgroup_disable from the kernel command line (on a Raspberry Pi, add cgroup_enable=memory) and reboot');
+}
+
+export async function checkClock(host: Host): Promise<Finding> {
+  const { ok, warn } = findingsOf('clock');
+  const synchronized = await host.run('timedatectl', 'show', '--value', '--property=NTPSynchronized');
+  if (synchronized === 'yes') return ok('synchronized');
+  const state = synchronized === null ? 'not known to be synchronized' : 'not synchronized';
+  return warn(`${state}; peers whose clocks are an hour apart refuse to connect`,
+    'install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`');
+}
