@@ -13,6 +13,7 @@ import type { Beat, Liveness } from '../cluster/protocol/gossip.ts';
 import type { RuntimeUsage, UsageFound, UsageWanted } from '../cluster/usage.ts';
 import type { Callouts } from './core/callouts.ts';
 import type { ActorClock, NodeCapacity } from './core/core.ts';
+import type { KubeletSettings } from './core/kubelet-settings.ts';
 
 export type { ActorClock, NodeCapacity };
 
@@ -51,6 +52,7 @@ export interface PeerServices {
   readonly self: {
     readonly id: PeerId; readonly name: NodeName; readonly hostIP: string; readonly version: string;
     readonly capacity: NodeCapacity;
+    readonly kubelet?: KubeletSettings | undefined;
     readonly labels: Readonly<Record<string, string>>;
     readonly nodeInfo: Readonly<Record<string, string>>;
   };

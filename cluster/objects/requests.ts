@@ -7,6 +7,7 @@ import { at } from './fields.ts';
 import { cpuMilli, memoryBytes, quantityMilli } from './quantity.ts';
 import type { Container, Pod, ResourceList, Toleration } from './types.ts';
 import { controllerOf } from './objects.ts';
+import { heldSpec, mayBeResized } from './resize.ts';
 
 export interface PodRequest {
   readonly cpuMilli: number;
@@ -43,7 +44,9 @@ export function candidateOf(pod: Pod): Candidate {
   };
 }
 
-export function requestOf({ spec }: Pick<Pod, 'spec'>): PodRequest {
+/** Given a whole pod, this includes what it still holds during a resize. */
+export function requestOf(pod: Pick<Pod, 'spec'>): PodRequest {
+  const spec = heldSpec(pod);
   const init = spec.initContainers ?? [];
   let running = nothing, peak = nothing;
   for (const container of init) {
@@ -53,7 +56,16 @@ export function requestOf({ spec }: Pick<Pod, 'spec'>): PodRequest {
   }
   for (const container of spec.containers) running = combine(running, amountsOf(container, true), add);
   const hostPorts = hostPortsOf([...init.filter(isSidecar), ...spec.containers]);
-  return { ...combine(running, peak, Math.max), hostPorts };
+  const own = combine(running, peak, Math.max);
+  if (spec.overhead === undefined) return { ...own, hostPorts };
+  return { ...combine(own, amountsOf({ resources: { requests: spec.overhead } }, false), add), hostPorts };
+}
+
+/** Whether a pod holds another amount of CPU or memory than in an earlier version. */
+export function isResized(before: Pod, pod: Pod): boolean {
+  if (!mayBeResized(pod)) return false;
+  const old = requestOf(before), next = requestOf(pod);
+  return old.cpuMilli !== next.cpuMilli || old.memoryBytes !== next.memoryBytes;
 }
 
 type Amounts = Omit<PodRequest, 'hostPorts'>;
@@ -64,7 +76,7 @@ const add = (a: number, b: number): number => a + b;
 
 const isSidecar = (container: Container): boolean => at(container, 'restartPolicy') === 'Always';
 
-function amountsOf(container: Container, longRunning: boolean): Amounts {
+function amountsOf(container: Pick<Container, 'resources'>, longRunning: boolean): Amounts {
   const list = requestsOf(container), cpu = cpuMilli(list), memory = memoryBytes(list);
   return {
     cpuMilli: cpu,
@@ -88,7 +100,7 @@ function combine(a: Amounts, b: Amounts, merge: (a: number, b: number) => number
 }
 
 /** A limit is a request where none is made, as the API fills in. */
-function requestsOf({ resources }: Container): ResourceList {
+function requestsOf({ resources }: Pick<Container, 'resources'>): ResourceList {
   return { ...resources?.limits, ...resources?.requests };
 }
 

@@ -74,6 +74,7 @@ export interface Node extends KubeObject {
     readonly capacity?: ResourceList; readonly allocatable?: ResourceList;
     readonly conditions?: readonly Condition[];
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
+    readonly daemonEndpoints?: { readonly kubeletEndpoint?: { readonly Port?: number } };
     readonly nodeInfo?: Readonly<Record<string, string>>;
   };
 }
@@ -87,6 +88,8 @@ export interface EnvVar {
     readonly resourceFieldRef?: ResourceFieldRef;
   };
 }
+
+export interface ResourceRequirements { readonly requests?: ResourceList; readonly limits?: ResourceList }
 
 export interface Container extends ContainerLifecycle {
   readonly name: string; readonly image: string;
@@ -102,7 +105,8 @@ export interface Container extends ContainerLifecycle {
     readonly configMapRef?: { readonly name: string; readonly optional?: boolean };
     readonly secretRef?: { readonly name: string; readonly optional?: boolean };
   }[];
-  readonly resources?: { readonly requests?: ResourceList; readonly limits?: ResourceList };
+  readonly resources?: ResourceRequirements;
+  readonly resizePolicy?: readonly { readonly resourceName: string; readonly restartPolicy: string }[];
   readonly imagePullPolicy?: 'Always' | 'IfNotPresent' | 'Never';
   readonly terminationMessagePath?: string; readonly terminationMessagePolicy?: string;
   readonly stdin?: boolean; readonly stdinOnce?: boolean; readonly tty?: boolean;
@@ -113,10 +117,13 @@ export interface SeccompProfile {
   readonly type: 'RuntimeDefault' | 'Unconfined' | 'Localhost'; readonly localhostProfile?: string;
 }
 
+export type AppArmorProfile = SeccompProfile;
+
 /** What both levels may say; the container's word counts. */
 interface CommonSecurityContext {
   readonly runAsUser?: number; readonly runAsGroup?: number; readonly runAsNonRoot?: boolean;
   readonly seccompProfile?: SeccompProfile;
+  readonly appArmorProfile?: AppArmorProfile;
 }
 
 export interface PodSecurityContext extends CommonSecurityContext {
@@ -142,6 +149,7 @@ export interface PodSpec extends PodPlacement {
   readonly readinessGates?: readonly { readonly conditionType: string }[];
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly terminationGracePeriodSeconds?: number;
+  readonly runtimeClassName?: string; readonly overhead?: ResourceList;
   readonly nodeName?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly tolerations?: readonly Toleration[];
@@ -168,9 +176,12 @@ export interface ContainerStatus {
   readonly name: string; readonly image: string; readonly imageID: string; readonly containerID?: string;
   readonly ready: boolean; readonly started?: boolean; readonly restartCount: number;
   readonly state?: ContainerState; readonly lastState?: ContainerState;
+  /** What is in force, and the requests that the node has set aside. They differ from the spec during a resize. */
+  readonly resources?: ResourceRequirements; readonly allocatedResources?: ResourceList;
 }
 
 export interface PodStatus {
+  readonly observedGeneration?: number;
   readonly phase?: 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown';
   readonly conditions?: readonly Condition[];
   readonly message?: string; readonly reason?: string;

@@ -11,7 +11,7 @@ import type { RuntimeUsage } from '../usage.ts';
  * after a restart of the peer finds it again.
  */
 export interface ContainersPort {
-  readonly name: 'docker' | 'process' | 'simulated';
+  readonly name: 'docker' | 'containerd' | 'process' | 'simulated';
   call(op: string, call: RuntimeCall): void;
   /** Start a log stream; `log-chunk`s and one `log-end` come back. Resumes when `logCredit` grants bytes. */
   openLog(stream: string, container: string, options: LogOptions, credit: number): void;
@@ -76,6 +76,8 @@ export interface SandboxSpec {
   readonly attempt: number;
   readonly hostname: string;
   readonly hostNetwork: boolean;
+  readonly hostPID?: true;
+  readonly hostIPC?: true;
   /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
   readonly runtimeHandler?: string;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */

@@ -24,8 +24,8 @@ interface Amounts { readonly cpuMilli: number; readonly memoryBytes: number; rea
 /** What the pods ask for together. */
 export function sumRequests(pods: readonly Pod[]): Amounts {
   let cpuMilli = 0, memoryBytes = 0, storageBytes = 0;
-  for (const pod of pods) {
-    const request = requestOf(pod);
+  for (const { spec } of pods) {
+    const request = requestOf({ spec });
     cpuMilli += request.cpuMilli;
     memoryBytes += request.memoryBytes;
     storageBytes += storageOf(request);
@@ -39,14 +39,15 @@ const storageOf = (request: PodRequest): number => amountOf(request, 'ephemeral-
 const amountOf = ({ others }: PodRequest, resource: string): number =>
   Math.ceil((others.find(([name]) => name === resource)?.[1] ?? 0) / 1_000);
 
+export const lacking = (resource: string, requested: number, taken: number, capacity: number): Verdict => ({
+  reason: `OutOf${resource}`,
+  message: `Node didn't have enough resource: ${resource}, `
+    + `requested: ${requested}, used: ${taken}, capacity: ${capacity}`,
+});
+
 /** Why the pod is rejected; null: it is admitted. `others`: the pods that hold a share of the node now. */
 export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): Verdict | null {
   const asked = requestOf(pod), used = sumRequests(others);
-  const lacking = (resource: string, requested: number, taken: number, capacity: number): Verdict => ({
-    reason: `OutOf${resource}`,
-    message: `Node didn't have enough resource: ${resource}, `
-      + `requested: ${requested}, used: ${taken}, capacity: ${capacity}`,
-  });
   if (others.length + 1 > offer.pods) return lacking('pods', 1, others.length, offer.pods);
   if (asked.cpuMilli > 0 && used.cpuMilli + asked.cpuMilli > offer.cpuMilli) {
     return lacking('cpu', asked.cpuMilli, used.cpuMilli, offer.cpuMilli);

@@ -38,6 +38,10 @@ import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
 import { runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
 import { pressureRejection } from '../pressure/conditions.ts';
 import { createEvictionManager } from '../pressure/eviction-manager.ts';
+import { reviewResizes } from './resizes.ts';
+import { appArmorRejection } from '../pod/profiles.ts';
+import { runtimeClassKey } from '../../../cluster/objects/runtime-class.ts';
+import type { RuntimeClass } from '../../../cluster/objects/runtime-class.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -119,6 +123,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }
+    resize();
     if (!postponed) {
       sweeper.sweep(sandboxes, containers, isOwned);
       const listed = new Set([...sandboxes, ...containers].map(({ pod }) => pod.uid));
@@ -168,6 +173,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     const namespace = get(services.state(), objectKey(resources.namespaces, '', pod.metadata.namespace ?? ''));
     const allocatable = registration.node()?.status?.allocatable;
     return runtimeRejection(runtimeOf(nodeInfo), pod, namespace?.metadata.labels)
+      ?? appArmorRejection(pod, services.self.kubelet?.appArmor === true)
       ?? pressureRejection(pod, evictions.active())
       ?? rejection(pod, others, { ...capacity, allocatable, labels: registration.labels() });
   }
@@ -176,6 +182,11 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     pods.get(uid)?.stop();
     pods.delete(uid);
     for (const pod of [...waiting.values()].sort(byAge)) runAnew(pod);
+    resize();
+  }
+
+  function resize(): void {
+    if (!postponed) reviewResizes([...pods.values()], services.self.capacity);
   }
 
   function runAnew(pod: Pod): void {
@@ -216,6 +227,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     if (isGone !== undefined) registration.changed(isGone);
     if (!adopted) return;
     for (const change of ofPods.get(nodeName) ?? []) podChanged(change);
+    if (ofPods.has(nodeName)) resize();
     for (const namespace of references) referenceChanged(namespace);
   }
 
@@ -335,6 +347,7 @@ function stateLookup(services: PeerServices): Lookup {
     configMap: (namespace, name) =>
       get<ConfigMap>(services.state(), objectKey(resources.configMaps, namespace, name)),
     secret: (namespace, name) => get<Secret>(services.state(), objectKey(resources.secrets, namespace, name)),
+    runtimeClass: (name) => get<RuntimeClass>(services.state(), runtimeClassKey(name)),
     services: (namespace) => list<Service>(services.state(), resources.services, namespace),
   };
 }

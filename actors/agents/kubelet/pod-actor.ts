@@ -13,7 +13,7 @@ import type { PeerServices, RuntimeResult } from '../../services.ts';
 import { createCleaner } from '../pod/cleanup.ts';
 import { createContainerActors } from '../pod/containers.ts';
 import { containersOf, currentSandbox, fieldPathOf, initContainersOf, isDeleted } from '../pod/context.ts';
-import type { Lookup, PodContext, PodEvent, PodInput, Time, Verdict } from '../pod/context.ts';
+import type { Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
 import type { PodDependencies } from '../pod/dependencies.ts';
 import { newContext, recordEvent, recordPod } from '../pod/facts.ts';
 import { podMachine } from '../pod/machine.ts';
@@ -22,6 +22,7 @@ import type { PodView } from '../pod/status.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import type { Puller } from './puller.ts';
 import { createReporter } from './reporter.ts';
+import { createResizer } from '../pod/resizer.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -34,6 +35,8 @@ export interface PodActor {
   send(event: PodEvent): void;
   runtimeUp(): void;
   changed(pod: Pod): void;
+  /** Allocates the resources that the pod asks for, unless there is a refusal. */
+  decideResize(refusal: Trouble | null): void;
   /** Its object was deleted from the state. */
   removed(): void;
   /** Stops its containers within `graceMs` and fails the pod. */
@@ -64,7 +67,7 @@ export function createPodActor(
   const { namespace, name, uid } = input.pod.metadata;
   const facts = newContext({ ...input, time: timeOf(services) });
   const deps = dependencies(services, parts, facts, handle);
-  const containers = createContainerActors(deps), cleaner = createCleaner(deps);
+  const containers = createContainerActors(deps), cleaner = createCleaner(deps), resizer = createResizer(facts, deps);
   const machine = startRoot(podMachine, {
     id: `pod/${namespace}/${name}/${uid}`, clock: deps.clock, input: { deps, containers, cleaner },
   });
@@ -80,6 +83,7 @@ export function createPodActor(
       if (currentSandbox(facts)?.fact.running !== true) machine.send({ type: 'sandbox.died' });
       containers.broadcast({ type: 'facts.changed' });
       machine.send({ type: 'facts.changed' });
+      resizer.factsChanged();
     }
     inputs.length = 0;
     reporter.touch();
@@ -92,7 +96,7 @@ export function createPodActor(
     const { verdict, initIndex, sandboxError } = snapshot.context;
     const ended = snapshot.status === 'done';
     return {
-      facts, verdict, sandboxError, ended,
+      facts, verdict, sandboxError, ended, resizeError: resizer.error(),
       container: snapshot.matches({ active: 'shuttingDown' }) ? unready : containers.view,
       stopped: ended || snapshot.matches('stopped'),
       initializing: snapshot.matches({ active: { sandboxed: 'initializing' } }),
@@ -119,6 +123,7 @@ export function createPodActor(
       recordPod(facts, pod, deps.time());
       machine.send({ type: isDeleted(facts) ? 'pod.deleted' : 'pod.updated' });
     }),
+    decideResize: (refusal) => handle(() => resizer.decide(refusal)),
     removed() {
       if (hasEnded()) return parts.over();
       handle(() => {
@@ -139,6 +144,7 @@ export function createPodActor(
     stop() {
       stopped = true;
       reporter.stop();
+      resizer.stop();
       machine.stop();
       containers.stop();
     },
@@ -167,7 +173,7 @@ function dependencies(
   }
 
   return {
-    facts, lookup, call,
+    facts, lookup, call, settings: self.kubelet ?? {},
     node: { name: self.name, hostIP: self.hostIP, allocatable: self.capacity },
     time: () => timeOf(services),
     clock: { ...clock, setTimeout: (fn, ms) => clock.setTimeout(() => handle(fn), ms) },

@@ -42,7 +42,7 @@ export interface ContainerContext extends ContainerInput {
   readonly failures: number;
 }
 
-export type StopCause = 'image' | 'postStart' | 'startup' | 'liveness';
+export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness';
 
 export function initialContext(input: ContainerInput): ContainerContext {
   const backOffStep = storedStatus(input.deps.facts.pod, input.name)?.restartCount ?? 0;
@@ -100,6 +100,10 @@ export function stopBecause(context: ContainerContext, stopCause: StopCause): Pa
   const byProbe = stopCause === 'startup' || stopCause === 'liveness';
   const ownSeconds = byProbe ? specOf(context)[`${stopCause}Probe`]?.terminationGracePeriodSeconds : undefined;
   const killAtMs = deps.time().nowMs + (ownSeconds === undefined ? graceMs(deps.facts.pod) : ownSeconds * 1000);
+  if (stopCause === 'resize') {
+    const stop = { killAtMs, waitsForTurn: false, message: `Container ${name} resize requires restart` };
+    return { stopCause, stop, backOffStep: 0 };
+  }
   const what = byProbe ? `failed ${stopCause} probe` : 'definition changed';
   const next = mayRestartAtAll(context) ? ', will be restarted' : '';
   const message = stopCause === 'postStart' ? 'FailedPostStartHook' : `Container ${name} ${what}${next}`;

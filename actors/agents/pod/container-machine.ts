@@ -19,6 +19,7 @@ import type { ProbeEvent, ProbeKind } from './probe-machine.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
 import { words } from './words.ts';
+import { dueDifferences } from './resize.ts';
 
 export type ContainerEvent =
   | { readonly type: 'start' }
@@ -51,6 +52,8 @@ export const containerMachine = setup({
     mayRestart: ({ context }) => container.restarts(context),
     restartIsDue: ({ context }) => container.restartDelayMs(context) === 0,
     imageChanged: ({ context }) => container.latest(context)?.fact.image !== container.specOf(context).image,
+    resizeNeedsRestart: ({ context }) =>
+      dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
     needsPostStart: ({ context }) =>
       container.specOf(context).lifecycle?.postStart !== undefined && container.reportedStatus(context) === null,
     needsStartupProbe: ({ context }) => container.specOf(context).startupProbe !== undefined && !context.started,
@@ -140,6 +143,7 @@ export const containerMachine = setup({
               always: [
                 { guard: 'mustStop', target: 'stopping' },
                 { guard: 'imageChanged', target: 'stopping', actions: { type: 'stopBecause', params: 'image' } },
+                { guard: 'resizeNeedsRestart', target: 'stopping', actions: { type: 'stopBecause', params: 'resize' } },
               ],
               initial: 'spawned',
               states: {

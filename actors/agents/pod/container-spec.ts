@@ -1,6 +1,5 @@
 // Describes one attempt of a container to the container runtime.
 
-import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
 import type { EphemeralContainer } from '../../../cluster/objects/types.ts';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 import { currentSandbox, identityOf, newestIn } from './context.ts';
@@ -10,11 +9,13 @@ import { containerEnv } from './env.ts';
 import { oomScoreAdj } from './oom-score.ts';
 import { securityOf } from './security.ts';
 import { words } from './words.ts';
+import { profilesOf } from './profiles.ts';
+import { runtimeResources } from './resize.ts';
 
 interface ConfigError { readonly error: string }
 
 export function containerSpec(
-  { facts, node, lookup }: PodDependencies, container: EphemeralContainer, attempt: number,
+  { facts, node, lookup, settings = {} }: PodDependencies, container: EphemeralContainer, attempt: number,
 ): ContainerSpec | ConfigError {
   const { pod } = facts;
   const { id: sandbox = '', ip: podIP = '' } = currentSandbox(facts)?.fact ?? {};
@@ -23,12 +24,15 @@ export function containerSpec(
   if (!env.ok) return { error: env.message };
   const processes = processNamespace(facts, container, sandbox);
   if ('error' in processes) return processes;
-  const { name, image, resources, terminationMessagePath, terminationMessagePolicy } = container;
-  const security = securityOf(pod, container);
+  const { name, image, terminationMessagePath, terminationMessagePolicy } = container;
+  const profiles = profilesOf(pod, container, settings);
+  if ('error' in profiles) return profiles;
+  const security = { ...securityOf(pod, container), ...profiles };
   return {
     pod: identityOf(pod), sandbox, name, attempt, image, ...env.environment, workingDir: container.workingDir ?? '',
-    cpuRequestMilli: cpuMilli(resources?.requests), cpuLimitMilli: cpuMilli(resources?.limits),
-    memoryLimitBytes: memoryBytes(resources?.limits),
+    ...runtimeResources(container),
+    ...settings.containerMaxPids ? { pidsLimit: settings.containerMaxPids } : {},
+    ...pod.spec.runtimeClassName ? { usesSandboxHandler: true } : {},
     oomScoreAdj: oomScoreAdj(pod, container, allocatable.memoryBytes),
     stdin: container.stdin === true, tty: container.tty === true,
     ...processes,

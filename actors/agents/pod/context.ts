@@ -4,9 +4,10 @@
 // has is kept as `gone`, for its exit code and its number are still needed.
 
 import { assert } from '../../../cluster/assert.ts';
-import type { ContainerFact, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
+import type { ContainerFact, ContainerResources, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
 import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
 import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
+import type { RuntimeClass } from '../../../cluster/objects/runtime-class.ts';
 
 export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
 
@@ -39,7 +40,14 @@ export interface Verdict {
 }
 
 export interface PodContext {
+  /** The stored pod, but with the resources that this node has allocated to it. */
   pod: Pod;
+  /** The stored pod asks for other resources. `refusal`: why it doesn't get them now. */
+  resize?: { readonly desired: Pod; readonly refusal: Trouble | null } | undefined;
+  /** The pod was adopted, and the kubelet has yet to check its allocation against the current state. */
+  unreviewed?: boolean;
+  /** By container name: the resources that the runtime last accepted. Its reports can be older than that. */
+  applied?: Map<string, { readonly id: string; readonly resources: ContainerResources }>;
   /** The object is gone from the state: nothing is written any more. */
   removed: boolean;
   /** The state has it as Succeeded or Failed: nothing is ever started. */
@@ -80,6 +88,7 @@ export type PodEvent =
 export interface Lookup {
   configMap(namespace: string, name: string): ConfigMap | null;
   secret(namespace: string, name: string): Secret | null;
+  runtimeClass?(name: string): RuntimeClass | null;
   /** Sorted by name. */
   services(namespace: string): readonly Service[];
 }

@@ -4,12 +4,14 @@ import type { RuntimeCall } from '../../../cluster/ports.ts';
 import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
 import type { ActorClock, NodeCapacity, RuntimeResult } from '../../services.ts';
 import type { Lookup, PodContext, Time } from './context.ts';
+import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 
 /** Callbacks and timers never run inside a transition. After each one, the machines re-check their guards. */
 export interface PodDependencies {
   /** The pod's spec and what the runtime has reported. The kubelet updates it; machines only read it. */
   readonly facts: Readonly<PodContext>;
   readonly node: { readonly name: string; readonly hostIP: string; readonly allocatable: NodeCapacity };
+  readonly settings?: KubeletSettings;
   readonly lookup: Lookup;
   readonly clock: ActorClock;
   time(): Time;

@@ -7,12 +7,14 @@ import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import type { KnownContainer, PodContext, PodEvent, PodInput, Time } from './context.ts';
+import { recordDesired, restoredAllocation } from './resize.ts';
 
 /** A context for a pod that is new to this peer, or that a former life of the peer ran. */
 export function newContext({ pod, sandboxes, containers, time }: PodInput): PodContext {
   const started = parseTime(pod.status?.startTime);
   const context: PodContext = {
-    pod, removed: false, finished: false, deadlineAtMs: null, startedWallMs: started ?? time.wallMs,
+    pod: restoredAllocation(pod), unreviewed: containers.length > 0, applied: new Map(),
+    removed: false, finished: false, deadlineAtMs: null, startedWallMs: started ?? time.wallMs,
     sandboxes: [], sandboxAttempts: 0, containers: [], creatingSandbox: false, volumes: 'unknown',
   };
   for (const sandbox of sandboxes) recordSandbox(context, sandbox, time);
@@ -23,7 +25,7 @@ export function newContext({ pod, sandboxes, containers, time }: PodInput): PodC
 
 /** The pod as it is in the state now, and with it when it has to stop. */
 export function recordPod(context: PodContext, pod: Pod, time: Time): void {
-  context.pod = pod;
+  recordDesired(context, pod);
   // Whoever wrote it: a pod that the state has as ended never runs again.
   if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') context.finished = true;
   const active = pod.spec.activeDeadlineSeconds;

@@ -13,7 +13,6 @@
 // list. In `ended`, nothing of the pod is left on the node.
 
 import { and, assertEvent, assign, cancel, enqueueActions, not, or, setup } from 'xstate';
-import { podHostnameError } from '../dns/pod-files.ts';
 import { retryDelayMs } from './backoff.ts';
 import { everything, garbage, liveSandboxes, unstarted } from './cleanup.ts';
 import type { Cleaner } from './cleanup.ts';
@@ -25,7 +24,7 @@ import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
-import { sandboxSpec } from './sandbox-spec.ts';
+import { sandboxProblem, sandboxSpec } from './sandbox-spec.ts';
 import { words } from './words.ts';
 
 export type PodMachineEvent =
@@ -69,7 +68,7 @@ export const podMachine = setup({
     isPastDeadline: ({ context: { deps } }) => (deps.facts.deadlineAtMs ?? Infinity) <= deps.time().nowMs,
     wasEvicted: ({ context }) => (context.verdict ?? context.deps.facts.pod.status)?.reason === 'Evicted',
     hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
-    hostnameIsInvalid: ({ context }) => podHostnameError(context.deps.facts.pod) !== null,
+    hasSandboxProblem: ({ context: { deps } }) => sandboxProblem(deps.facts.pod, deps.lookup) !== null,
     volumesMounted: ({ context }) => context.deps.facts.volumes === 'mounted',
     volumesUnmounted: ({ context }) => context.deps.facts.volumes === 'unmounted',
     initContainerDone: ({ context }) => order.initIsDone(context, context.initIndex),
@@ -85,7 +84,8 @@ export const podMachine = setup({
     unmountVolumes: ({ context }) => context.deps.unmountVolumes(),
 
     noteSandboxFailure: assign(({ context, event }) => {
-      const cause = event.type === 'call.failed' ? event.failure.message : podHostnameError(context.deps.facts.pod);
+      const { facts, lookup } = context.deps;
+      const cause = event.type === 'call.failed' ? event.failure.message : sandboxProblem(facts.pod, lookup);
       return { sandboxFailures: context.sandboxFailures + 1, sandboxError: words.sandboxFailed(cause ?? '') };
     }),
     reportSandboxFailure: ({ context }) =>
@@ -172,7 +172,7 @@ export const podMachine = setup({
         mounting: {
           entry: 'mountVolumes',
           always: [
-            { guard: 'hostnameIsInvalid', target: 'sandboxBackOff' },
+            { guard: 'hasSandboxProblem', target: 'sandboxBackOff' },
             { guard: 'volumesMounted', target: 'creatingSandbox' },
           ],
         },
@@ -180,7 +180,7 @@ export const podMachine = setup({
           invoke: {
             src: 'runtimeCall',
             input: ({ context: { deps } }) =>
-              ({ deps, call: { call: 'create-sandbox', sandbox: sandboxSpec(deps.facts) } }),
+              ({ deps, call: { call: 'create-sandbox', sandbox: sandboxSpec(deps.facts, deps.lookup) } }),
           },
           on: {
             'call.done': [{ guard: 'hasSandbox', target: 'sandboxed' }, { target: 'resetting' }],

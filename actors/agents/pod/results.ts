@@ -11,7 +11,16 @@ export function recordResult(facts: PodContext, call: RuntimeCall, result: Runti
   if (result.sandbox !== undefined) recordSandbox(facts, result.sandbox, time);
   if (result.container !== undefined) recordContainer(facts, result.container, time);
   switch (call.call) {
-    case 'create-container': return recordContainer(facts, createdFact(call.container, result.value), time);
+    case 'create-container': {
+      const { name, cpuRequestMilli, cpuLimitMilli, memoryLimitBytes } = call.container;
+      facts.applied?.set(name, { id: result.value, resources: { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes } });
+      return recordContainer(facts, createdFact(call.container, result.value), time);
+    }
+    case 'update-container': {
+      const { name = '', resources = call.resources } = result.container ?? {};
+      facts.applied?.set(name, { id: call.id, resources });
+      return;
+    }
     case 'stop-container': return containerStopped(facts, call.id);
     case 'remove-container': return containerGone(facts, call.id, time);
     case 'remove-sandbox': {
@@ -23,6 +32,8 @@ export function recordResult(facts: PodContext, call: RuntimeCall, result: Runti
 }
 
 function recordFailure(facts: PodContext, call: RuntimeCall, { reason, message }: RuntimeFailure, time: Time): void {
+  // An update that timed out may still take effect, so only the runtime's reports can be trusted now.
+  if (call.call === 'update-container') facts.applied?.clear();
   if (call.call === 'stop-sandbox' && reason === 'NotFound') sandboxGone(facts, call.id);
   if (call.call !== 'start-container' || reason === 'RuntimeUnavailable') return;
   if (reason === 'NotFound') containerGone(facts, call.id, time);

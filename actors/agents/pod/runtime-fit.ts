@@ -4,6 +4,7 @@ import { sysctlNamespace } from '../../../cluster/objects/sysctls.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Verdict } from './context.ts';
 import { securityOf } from './security.ts';
+import { needsProfile } from './profiles.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
@@ -26,7 +27,7 @@ export function runtimeMismatch(
   runtime: string | undefined, pod: Pick<Pod, 'spec'>, namespaceLabels: Labels,
 ): string | null {
   const containers = [...pod.spec.initContainers ?? [], ...pod.spec.containers];
-  if (runtime === 'docker' && containers.some(({ image }) => hostImage.test(image))) {
+  if ((runtime === 'docker' || runtime === 'containerd') && containers.some(({ image }) => hostImage.test(image))) {
     return "can't run programs of the host (shoal.dev/host)";
   }
   if (runtime !== 'process') return null;
@@ -34,7 +35,9 @@ export function runtimeMismatch(
   if (containers.some(({ image }) => !hostImage.test(image) && !builtinImage.test(image))) {
     return "can't run container images (start Docker on the node)";
   }
-  const isConfined = containers.some((container) => Object.keys(securityOf(pod, container)).length > 0);
+  if (pod.spec.runtimeClassName) return 'has no handlers for a RuntimeClass';
+  const isConfined = containers.some((container) =>
+    needsProfile(pod, container) || Object.keys(securityOf(pod, container)).length > 0);
   return isConfined || pod.spec.securityContext?.sysctls?.length ? "can't apply a security context" : null;
 }
 

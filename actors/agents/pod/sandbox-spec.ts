@@ -2,18 +2,30 @@
 
 import { dottedSysctl } from '../../../cluster/objects/sysctls.ts';
 import type { SandboxSpec } from '../../../cluster/ports.ts';
-import { podHostname } from '../dns/pod-files.ts';
+import { podHostname, podHostnameError } from '../dns/pod-files.ts';
 import { identityOf, sidecarsOf } from './context.ts';
-import type { PodContext } from './context.ts';
+import type { Lookup, PodContext } from './context.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 
-export function sandboxSpec({ pod, sandboxAttempts }: PodContext): SandboxSpec {
-  const { spec } = pod;
+export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Lookup): SandboxSpec {
+  const { spec } = pod, runtimeHandler = handlerOf(pod, lookup);
   const sysctls = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]);
   const ports = [...sidecarsOf(pod), ...spec.containers].flatMap((container) => container.ports ?? []);
   return {
     pod: identityOf(pod), attempt: sandboxAttempts, hostname: podHostname(pod), hostNetwork: spec.hostNetwork === true,
     ports: ports.map(({ containerPort, hostPort = 0, protocol = 'TCP', hostIP = '' }) =>
       ({ containerPort, hostPort, protocol, hostIP })),
+    ...runtimeHandler === undefined ? {} : { runtimeHandler },
+    ...spec.hostPID === true ? { hostPID: true } : {}, ...spec.hostIPC === true ? { hostIPC: true } : {},
     ...sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) },
   };
 }
+
+/** Why no sandbox can be created for the pod now. */
+export function sandboxProblem(pod: Pod, lookup: Lookup): string | null {
+  const { runtimeClassName: name } = pod.spec;
+  return name && handlerOf(pod, lookup) === undefined ? `RuntimeClass "${name}" not found` : podHostnameError(pod);
+}
+
+const handlerOf = ({ spec }: Pod, lookup: Lookup | undefined): string | undefined =>
+  spec.runtimeClassName ? lookup?.runtimeClass?.(spec.runtimeClassName)?.handler : undefined;

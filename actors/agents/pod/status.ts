@@ -11,14 +11,16 @@ import type { ContainerView } from './containers.ts';
 import {
   containerNamed, currentSandbox, ephemeralContainersOf, initContainersOf, newest, nextAttempt, roleOf, storedStatus,
 } from './context.ts';
-import type { KnownContainer, PodContext, Time, Verdict } from './context.ts';
+import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './context.ts';
 import { mayRestart } from './restart-policy.ts';
+import { actualResources, differences } from './resize.ts';
 
 /** The facts about a pod, and the states of its machines. */
 export interface PodView {
   readonly facts: PodContext;
   readonly verdict: Verdict | null;
   readonly sandboxError: string | null;
+  readonly resizeError?: string | null;
   readonly initializing: boolean;
   readonly initialized: boolean;
   /** No container runs or will run. */
@@ -52,7 +54,7 @@ export function podStatus(view: PodView, stored: Pod, place: StatusPlace): PodSt
   const { reason: _reason, message: _message, ...kept } = before;
   const isOver = phase === 'Failed' && verdict !== null;
   return {
-    ...kept, phase,
+    ...kept, phase, ...observed(context.pod),
     ...(isOver ? { reason: verdict.reason, message: verdict.message } : {}),
     conditions: conditionsOf(view, before.conditions ?? [], phase, init, regular, now),
     hostIP: place.hostIP, hostIPs: [{ ip: place.hostIP }],
@@ -66,8 +68,8 @@ export function podStatus(view: PodView, stored: Pod, place: StatusPlace): PodSt
 
 // ── containers ───────────────────────────────────────────────────────────────────────────────────────────
 
-function containerStatus(view: PodView, { name, image }: Container, pod: Pod, place: StatusPlace): ContainerStatus {
-  const { facts } = view;
+function containerStatus(view: PodView, container: Container, pod: Pod, place: StatusPlace): ContainerStatus {
+  const { facts } = view, { name, image } = container, allocatedResources = container.resources?.requests;
   const last = newest(facts, name), role = roleOf(facts.pod, name), stored = storedStatus(pod, name);
   const attempts = nextAttempt(facts, name);
   const isForgotten = role === 'ephemeral' && last === null && attempts > 0;
@@ -80,7 +82,8 @@ function containerStatus(view: PodView, { name, image }: Container, pod: Pod, pl
     ...(containerID === undefined ? {} : { containerID }),
     // An init container is ready once it has done its work; an ephemeral one is not for that.
     ready: role === 'init' ? state.terminated?.exitCode === 0 : ready && role !== 'ephemeral',
-    ...role === 'ephemeral' ? {} : { started },
+    ...role === 'ephemeral' ? {} : { started, resources: actualResources(facts, container) },
+    ...allocatedResources === undefined ? {} : { allocatedResources },
     restartCount: last?.fact.attempt ?? Math.max(0, attempts - 1), state, lastState,
   };
 }
@@ -160,7 +163,9 @@ function conditionsOf(
   const sandbox = currentSandbox(view.facts);
   const hasSandbox = sandbox?.fact.running === true;
   let conditions = before;
-  const set = (condition: Condition): void => { conditions = withCondition(conditions, condition, now); };
+  const set = (condition: Condition): void => {
+    conditions = withCondition(conditions, { ...condition, ...observed(pod) }, now);
+  };
   set({ type: 'PodReadyToStartContainers', status: hasSandbox ? 'True' : 'False' });
   set({ type: 'Initialized', ...initialized(view, init, phase) });
   const sidecars = init.filter(({ name }) => roleOf(pod, name) === 'sidecar');
@@ -171,7 +176,23 @@ function conditionsOf(
     set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
   }
   if (conditionOf(conditions, 'PodScheduled') === null) set({ type: 'PodScheduled', status: 'True' });
+  for (const [type, cause] of Object.entries(resizeConditions(view))) {
+    if (cause !== null) set({ type, status: 'True', ...cause });
+    else conditions = conditions.filter((condition) => condition.type !== type);
+  }
   return conditions;
+}
+
+const observed = ({ metadata: { generation } }: Pod): { observedGeneration?: number } =>
+  generation === undefined ? {} : { observedGeneration: generation };
+
+/** These conditions are present only while they hold. */
+function resizeConditions({ facts, stopped, resizeError }: PodView): Record<string, Partial<Trouble> | null> {
+  const progress = resizeError ? { reason: 'Error', message: resizeError } : {};
+  return {
+    PodResizePending: stopped ? null : facts.resize?.refusal ?? null,
+    PodResizeInProgress: differences(facts).length > 0 ? progress : null,
+  };
 }
 
 type Judgement = Pick<Condition, 'status'> & { readonly reason?: string; readonly message?: string };

@@ -24,6 +24,7 @@ import { oneDefault, ranked } from './priority.ts';
 import { withServiceAccount } from './serviceaccount.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
+import { checkOverhead, withRuntimeClass } from './runtime-class.ts';
 
 export { admission } from '../policy/attributes.ts';
 export type { Admission };
@@ -44,6 +45,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'Priority', mutate: ranked, validate: oneDefault },
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
+  { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
 ];
 
 const policies: readonly Plugin[] = [

@@ -4,8 +4,8 @@
 // Source of facts: Kubernetes plugin/pkg/admission/limitranger (which kinds, order, every message). Values
 // are
 // compared exactly; Kubernetes, which compares whole numbers of thousandths, says the same.
-// What always holds: a pod that is there already is not held to a range that came later; ranges come in the
-// order of their names, resources in that of theirs.
+// What always holds: a pod that is there already is not held to a range that came later, until it is
+// resized; ranges come in the order of their names, resources in that of theirs.
 
 import { resourceName } from '../../ids.ts';
 import { list } from '../../state/query.ts';
@@ -29,9 +29,10 @@ const limitRanges = resourceName('core/limitranges');
 function rangesFor(
   { writing: { state, route }, operation, old }: Admission, kind: string): readonly LimitRange[] {
   const { resource, subresource, namespace } = route;
-  if (resource.group !== '' || resource.kind !== kind || subresource !== '' || namespace === '') return [];
+  if (resource.group !== '' || resource.kind !== kind || namespace === '') return [];
+  if (subresource !== '' && subresource !== 'resize') return [];
   if (operation === 'DELETE' || operation === 'CONNECT') return [];
-  if (kind === 'Pod' && operation === 'UPDATE') return [];
+  if (kind === 'Pod' && operation === 'UPDATE' && subresource !== 'resize') return [];
   return old?.metadata.deletionTimestamp !== undefined ? [] : list<LimitRange>(state, limitRanges, namespace);
 }
 

@@ -86,7 +86,7 @@ export interface Storage {
 
 export type Subresource =
   'status' | 'scale' | 'log' | 'binding' | 'finalize' | 'approval' | 'token' | 'exec' | 'attach'
-    | 'portforward' | 'proxy' | 'ephemeralcontainers' | 'eviction';
+    | 'portforward' | 'proxy' | 'ephemeralcontainers' | 'eviction' | 'resize';
 
 export interface Resource {
   /** Empty for the core group. */
@@ -125,6 +125,8 @@ export interface Resource {
   readonly prepareStatus: (object: KubeObject, old: KubeObject, by?: Asker) => KubeObject;
   /** For `PUT …/approval`. */
   readonly prepareApproval?: Resource['prepareStatus'];
+  /** For `PUT …/resize`, which also raises the generation. */
+  readonly prepareResize?: Resource['prepareEphemeralContainers'];
   /** For `PUT …/ephemeralcontainers`: a part of the spec, so that the generation is raised. */
   readonly prepareEphemeralContainers?: Resource['prepareStatus'];
   /**

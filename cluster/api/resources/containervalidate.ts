@@ -172,7 +172,7 @@ function validateEnvFrom(errors: Errors, container: LooseContainer, path: string
   }
 }
 
-function validateResources(errors: Errors, container: LooseContainer, path: string): void {
+export function validateResources(errors: Errors, container: LooseContainer, path: string): void {
   const { requests, limits } = container.resources ?? {};
   validateAmounts(errors, limits, `${path}.limits`);
   validateAmounts(errors, requests, `${path}.requests`);

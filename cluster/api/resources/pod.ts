@@ -14,13 +14,15 @@ import { validatePodSpec } from './podvalidate.ts';
 import { gatedStatus, isGated } from './schedulinggates.ts';
 import { forbidden } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { resizedSpec, validateResize } from './pod-resize.ts';
+import { validateAppArmorAnnotations, validateAppArmorUpdate } from './apparmor.ts';
 
 const loose = (object: KubeObject): Loose<Pod> => object as Loose<Pod>;
 
 export const pod: Resource = kind({
   group: '', version: 'v1', resource: 'pods', singular: 'pod', kind: 'Pod', shortNames: ['po'],
   categories: ['all'], subresources: ['status', 'log', 'binding', 'exec', 'attach', 'portforward', 'proxy',
-    'ephemeralcontainers', 'eviction'],
+    'ephemeralcontainers', 'eviction', 'resize'],
   hasGeneration: true,
   columns: [
     nameColumn,
@@ -65,6 +67,7 @@ export const pod: Resource = kind({
     const { ephemeralContainers } = loose(object).spec ?? {};
     return { ...old, spec: { ...loose(old).spec, ephemeralContainers } } as Pod;
   },
+  prepareResize: (object, old) => ({ ...old, spec: resizedSpec(loose(object).spec ?? {}, loose(old).spec ?? {}) }) as Pod,
   validate,
   graceSeconds: (object) => {
     const { spec, status } = loose(object);
@@ -98,10 +101,13 @@ function validate(
   const errors: Errors = [];
   const spec: Loose<PodSpec> = loose(object).spec ?? {};
   if (old !== null) validatePodAddresses(errors, object, old);
+  if (old === null) validateAppArmorAnnotations(errors, loose(object));
+  else validateAppArmorUpdate(errors, loose(object), loose(old));
   // As Kubernetes does: an update is judged by what it changes.
   if (subresource === 'ephemeralcontainers') {
     validateEphemeralContainers(errors, spec, 'spec', loose(old ?? object).spec ?? {});
-  } else if (old !== null) validatePodUpdate(errors, spec, loose(old).spec ?? {});
+  } else if (subresource === 'resize') validateResize(errors, spec, loose(old ?? object));
+  else if (old !== null) validatePodUpdate(errors, spec, loose(old).spec ?? {});
   else {
     validatePodSpec(errors, spec, 'spec');
     if (spec.nodeName && isGated(spec)) {

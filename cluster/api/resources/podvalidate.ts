@@ -2,7 +2,7 @@
 // `containervalidate.ts`. Source: Kubernetes, pkg/apis/core/validation.
 
 import type { PodSpec, PodTemplateSpec, Toleration } from '../../objects/types.ts';
-import { validateContainers } from './containervalidate.ts';
+import { validateContainers, validateResources } from './containervalidate.ts';
 import { validatePodDns } from './dnsvalidate.ts';
 import {
   labelKeyErrors, labelValueErrors, nameErrors, validateAnnotations, validateLabels,
@@ -17,6 +17,7 @@ import {
 import type { Errors, Loose } from './validate.ts';
 import { validateLifecycle } from './pod-lifecycle.ts';
 import { validateNamespaces } from './pod-namespaces.ts';
+import { validateResizePolicies } from './pod-resize.ts';
 
 /** Of a pod, or of what makes some. */
 export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: string): void {
@@ -24,6 +25,8 @@ export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: stri
   validateContainers(errors, spec, path);
   validateLifecycle(errors, spec, path);
   validateNamespaces(errors, spec, path);
+  validateResizePolicies(errors, spec, path);
+  if (spec.overhead) validateResources(errors, { resources: { limits: spec.overhead } }, `${path}.overhead`);
   oneOf(errors, `${path}.restartPolicy`, spec.restartPolicy, ['Always', 'OnFailure', 'Never']);
   const dnsPolicies = ['ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'];
   oneOf(errors, `${path}.dnsPolicy`, spec.dnsPolicy, dnsPolicies);
@@ -54,6 +57,9 @@ function validateSpecNames(errors: Errors, spec: Loose<PodSpec>, path: string): 
   }
   if (spec.nodeName) {
     invalidEach(errors, `${path}.nodeName`, spec.nodeName, nameErrors(spec.nodeName, 'subdomain'));
+  }
+  if (spec.runtimeClassName) {
+    invalidEach(errors, `${path}.runtimeClassName`, spec.runtimeClassName, nameErrors(spec.runtimeClassName, 'subdomain'));
   }
   if (spec.hostname) {
     invalidEach(errors, `${path}.hostname`, spec.hostname, nameErrors(spec.hostname, 'label'));

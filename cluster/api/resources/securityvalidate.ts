@@ -4,6 +4,7 @@
 import type { ContainerSecurityContext, PodSecurityContext, SeccompProfile } from '../../objects/types.ts';
 import { int32Max, invalid, notSupported, rangeMessage, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
+import { validateAppArmorProfile } from './apparmor.ts';
 
 const idMessage = rangeMessage(0, int32Max);
 
@@ -18,6 +19,7 @@ export function validatePodSecurity(
     validateId(errors, `${path}.supplementalGroups[${i}]`, id);
   }
   validateSeccomp(errors, context.seccompProfile, `${path}.seccompProfile`);
+  validateAppArmorProfile(errors, context.appArmorProfile, `${path}.appArmorProfile`);
 }
 
 export function validateContainerSecurity(
@@ -27,6 +29,7 @@ export function validateContainerSecurity(
   validateId(errors, `${path}.runAsUser`, context.runAsUser);
   validateId(errors, `${path}.runAsGroup`, context.runAsGroup);
   validateSeccomp(errors, context.seccompProfile, `${path}.seccompProfile`);
+  validateAppArmorProfile(errors, context.appArmorProfile, `${path}.appArmorProfile`);
   if (context.allowPrivilegeEscalation !== false) return;
   const none = 'cannot set `allowPrivilegeEscalation` to false and';
   if (context.privileged === true) invalid(errors, path, context, `${none} \`privileged\` to true`);
@@ -51,5 +54,9 @@ function validateSeccomp(errors: Errors, profile: Loose<SeccompProfile> | undefi
   } else if (type !== 'Localhost' && localhostProfile !== undefined) {
     invalid(errors, `${path}.localhostProfile`, localhostProfile,
       'can only be set when seccomp type is Localhost');
+  } else if (localhostProfile?.startsWith('/')) {
+    invalid(errors, `${path}.localhostProfile`, localhostProfile, 'must be a relative path');
+  } else if (localhostProfile?.split('/').includes('..')) {
+    invalid(errors, `${path}.localhostProfile`, localhostProfile, "must not contain '..'");
   }
 }

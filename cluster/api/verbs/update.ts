@@ -228,7 +228,7 @@ export function replaceObject(
   const owned = ownedBy(prepared, ownersAfter(writing, old, filled, owning));
   const admitted = mutate(admission(writing, { operation: 'UPDATE', object: owned, old, dryRun }));
   if (isProblem(admitted)) return admitted;
-  const counted = below && subresource !== 'ephemeralcontainers' ? admitted.object
+  const counted = below && subresource !== 'ephemeralcontainers' && subresource !== 'resize' ? admitted.object
     : withGeneration(admitted.object, old, resource);
   const object = keepingTimes(counted, old);
   const tooBig = owning.by === 'apply' ? sizeProblem(object) : null;
@@ -262,6 +262,7 @@ function prepareOf(resource: Resource, subresource: string): Resource['prepareSt
   switch (subresource) {
     case 'approval': return resource.prepareApproval;
     case 'ephemeralcontainers': return resource.prepareEphemeralContainers;
+    case 'resize': return resource.prepareResize;
     default: return resource.prepareStatus;
   }
 }

@@ -1,0 +1,14 @@
+// What the kubelet is told about its node when the peer starts.
+
+export interface KubeletSettings {
+  /** The port that serves the kubelet's metrics, for the Node's `daemonEndpoints`. */
+  readonly port?: number | undefined;
+  /** The most processes and threads in one container. 0 means no limit. */
+  readonly containerMaxPids?: number | undefined;
+  /** The directory of `Localhost` seccomp profiles. */
+  readonly seccompRoot?: string;
+  /** The host enforces AppArmor profiles. */
+  readonly appArmor?: boolean;
+  /** Unused images are removed when their disk is `high` percent full, until it is `low` percent full. */
+  readonly imageGc?: { readonly high: number; readonly low: number } | undefined;
+}
