@@ -6,7 +6,12 @@
 
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Sample { readonly labels: Labels; readonly value: number | Distribution }
+export interface Sample {
+  readonly labels: Labels;
+  readonly value: number | Distribution;
+  /** When it was measured, in whole Unix milliseconds, if that wasn't during the scrape. */
+  readonly atMs?: number;
+}
 
 export interface Family {
   readonly name: string;
@@ -42,8 +47,8 @@ export const single = (name: string, type: Family['type'], help: string, value: 
 
 export function metricsText(families: readonly Family[]): string {
   return families.filter(({ samples }) => samples.length > 0).map(({ name, type, help, samples }) => {
-    const lines = samples.flatMap(({ labels, value }) => typeof value === 'number'
-      ? [`${name}${shown(labels)} ${value}`] : distributed(name, labels, value));
+    const lines = samples.flatMap(({ labels, value, atMs }) => typeof value === 'number'
+      ? [`${name}${shown(labels)} ${value}${atMs === undefined ? '' : ` ${atMs}`}`] : distributed(name, labels, value));
     return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('\n')}\n`;
   }).join('');
 }

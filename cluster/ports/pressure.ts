@@ -21,6 +21,7 @@ export type Thresholds = Readonly<Partial<Record<PressureSignal, Threshold>>>;
 
 export interface Supply {
   readonly available: number;
+  readonly capacity?: number;
   /** The node is under pressure when less than this is available. */
   readonly threshold: number;
 }
@@ -30,4 +31,6 @@ export interface PressureReading {
   readonly signals: Readonly<Partial<Record<PressureSignal, Supply>>>;
   /** The size of the writable layer and logs, by container ID. */
   readonly diskBytes: Readonly<Record<string, number>>;
+  /** Why a container couldn't be measured, by its ID. */
+  readonly diskErrors?: Readonly<Record<string, string>>;
 }

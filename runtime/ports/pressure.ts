@@ -46,8 +46,14 @@ export function createPressure({ dir, storage, thresholds, deliver }: PressureOp
 
   async function read(containers: readonly string[]): Promise<PressureReading> {
     if (!rootAsked) findRoot();
-    const diskBytes: Record<string, number> = {};
-    for (const id of containers) diskBytes[id] = await storage.usedBytes(id).catch(() => 0);
+    const diskBytes: Record<string, number> = {}, diskErrors: Record<string, string> = {};
+    for (const id of containers) {
+      try {
+        diskBytes[id] = await storage.usedBytes(id);
+      } catch (error) {
+        diskErrors[id] = error instanceof Error ? error.message : String(error);
+      }
+    }
     const sources = [memory(), processIds(), fileSystem('nodefs', dir), fileSystem('imagefs', root)];
     const levels = await Promise.all(sources.map((source) => source.catch(() => [])));
     const signals: Partial<Record<PressureSignal, Supply>> = {};
@@ -55,9 +61,9 @@ export function createPressure({ dir, storage, thresholds, deliver }: PressureOp
       const { amount = Infinity, percent } = thresholds?.[signal] ?? defaultThresholds[signal];
       const threshold = Math.min(amount, percent === undefined ? Infinity : Math.floor(capacity * percent / 100));
       // Some file systems, such as btrfs, report no inodes at all.
-      if (capacity > 0 && available >= 0) signals[signal] = { available, threshold };
+      if (capacity > 0 && available >= 0) signals[signal] = { available, capacity, threshold };
     }
-    return { signals, diskBytes };
+    return { signals, diskBytes, diskErrors };
   }
 
   return {

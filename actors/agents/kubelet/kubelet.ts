@@ -42,6 +42,10 @@ import { reviewResizes } from './resizes.ts';
 import { appArmorRejection } from '../pod/profiles.ts';
 import { runtimeClassKey } from '../../../cluster/objects/runtime-class.ts';
 import type { RuntimeClass } from '../../../cluster/objects/runtime-class.ts';
+import { createStatsPages } from '../stats/pages.ts';
+import type { StatsPages } from '../stats/pages.ts';
+import { newDistribution, observe } from '../../../cluster/metrics.ts';
+import type { Distribution } from '../../../cluster/metrics.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -60,6 +64,7 @@ export interface Kubelet {
   target(streams: StreamsRequest, port: number): FlowTarget | null;
   /** What this machine and its pods use. */
   readonly usage: Pick<UsageMeter, 'measure'>;
+  readonly page: StatsPages;
   figures(): KubeletFigures;
   /** Makes the node NotReady and starts no more pods. Returns those that it has. */
   beginShutdown(): readonly PodActor[];
@@ -70,6 +75,8 @@ export interface Kubelet {
 /** Pods whose sandbox runs, and containers by their state. */
 export interface KubeletFigures {
   readonly pods: number;
+  /** From a pod's arrival on this node until it was reported as Running. */
+  readonly startSeconds?: Distribution;
   readonly containers: Readonly<Record<ContainerFact['state'], number>>;
 }
 
@@ -84,7 +91,10 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
   const conditionsChanged = (): void => registration.changed(false);
   const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
   const lookup = stateLookup(services);
-  const usage = createUsageMeter(services, () => [...pods.values()].map((actor) => actor.context()));
+  const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
+  const usage = createUsageMeter(services, contexts);
+  const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure });
+  const startSeconds = newDistribution([0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 300, 600, 1800, 3600]);
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
   let up = true, health = '', adopted = false, stopped = false;
   const isStale = (): boolean => services.isStale?.() === true;
@@ -207,6 +217,9 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     if (previous !== null && previous.metadata.uid !== uid) pods.get(previous.metadata.uid)?.removed();
     if (pod.spec.nodeName !== nodeName) return;
     const actor = pods.get(uid);
+    if (actor !== undefined && previous?.status?.phase === 'Pending' && pod.status?.phase === 'Running') {
+      observe(startSeconds, Math.max(0, services.wallMs() - actor.context().startedWallMs) / 1000);
+    }
     if (change.type === 'DELETED') {
       waiting.delete(uid);
       actor?.removed();
@@ -293,7 +306,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
       const actor = pods.get(streams.podUid);
       return actor === undefined ? null : flowTarget(actor.context(), streams, port);
     },
-    usage, figures: () => figuresOf([...pods.values()]),
+    usage, page, figures: () => ({ ...figuresOf([...pods.values()]), startSeconds }),
     stop() {
       stopped = true;
       machine.stop();

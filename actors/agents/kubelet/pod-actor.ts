@@ -23,6 +23,7 @@ import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import type { Puller } from './puller.ts';
 import { createReporter } from './reporter.ts';
 import { createResizer } from '../pod/resizer.ts';
+import { countProbe } from '../pod/probe-counts.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -178,6 +179,7 @@ function dependencies(
     time: () => timeOf(services),
     clock: { ...clock, setTimeout: (fn, ms) => clock.setTimeout(() => handle(fn), ms) },
     probe: (request, done) => probe(services, request, (result) => handle(() => done(result))),
+    probed: (run) => countProbe(facts.probes ??= [], run),
     event(level, reason, message, container) {
       const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);
       recorder.event(facts.pod, level, reason, message, null, field);

@@ -150,6 +150,7 @@ function ownStatus({ self }: PeerServices, stored: Node | null): NonNullable<Nod
   };
   return {
     capacity, allocatable,
+    ...self.kubelet?.port === undefined ? {} : { daemonEndpoints: { kubeletEndpoint: { Port: self.kubelet.port } } },
     addresses: [{ type: 'InternalIP', address: self.hostIP }, { type: 'Hostname', address: self.name }],
     nodeInfo: { kubeletVersion: self.version, operatingSystem: 'linux', architecture: 'amd64', ...info },
   };

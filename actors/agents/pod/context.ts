@@ -8,6 +8,7 @@ import type { ContainerFact, ContainerResources, PodIdentity, SandboxFact } from
 import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
 import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
 import type { RuntimeClass } from '../../../cluster/objects/runtime-class.ts';
+import type { ProbeCount } from './probe-counts.ts';
 
 export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/pod-containers.ts';
 
@@ -64,6 +65,7 @@ export interface PodContext {
   volumes: 'unknown' | 'mounting' | 'mounted' | 'unmounting' | 'unmounted';
   /** The last failure while they were `mounting`. */
   mountError?: string;
+  probes?: ProbeCount[];
 }
 
 export interface PodInput {

@@ -5,6 +5,7 @@ import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts
 import type { ActorClock, NodeCapacity, RuntimeResult } from '../../services.ts';
 import type { Lookup, PodContext, Time } from './context.ts';
 import type { KubeletSettings } from '../../core/kubelet-settings.ts';
+import type { ProbeRun } from './probe-counts.ts';
 
 /** Callbacks and timers never run inside a transition. After each one, the machines re-check their guards. */
 export interface PodDependencies {
@@ -18,6 +19,7 @@ export interface PodDependencies {
   /** `facts` includes the result before `done` runs. `queuedMs`: how long a pull waited for its turn. */
   call(call: RuntimeCall, done: (result: RuntimeResult, queuedMs: number) => void): void;
   probe(request: ProbeRequest, done: (result: ProbeResult) => void): void;
+  probed?(run: ProbeRun): void;
   /** Records a Kubernetes Event about the pod or one of its containers. */
   event(level: 'Normal' | 'Warning', reason: string, message: string, container?: string): void;
   /** Both are idempotent. `facts.volumes` shows their progress. */

@@ -58,6 +58,8 @@ export const launchMachine = setup({
     pullsAlways: ({ context }) => pullPolicy(specOf(context)) === 'Always',
     pullsNever: ({ context }) => pullPolicy(specOf(context)) === 'Never',
     isConfigured: ({ context }) => context.spec !== null && context.deps.facts.volumes === 'mounted',
+    imageIsGone: ({ event }) =>
+      event.type === 'call.failed' && /no such image|image.* not (found|known)/i.test(event.failure.message),
     runtimeIsDown: ({ event }) => event.type === 'call.failed' && event.failure.reason === 'RuntimeUnavailable',
   },
   delays: {
@@ -172,7 +174,11 @@ export const launchMachine = setup({
       invoke: calling(createCall),
       on: {
         'call.done': { target: 'created', actions: ['clearTrouble', 'reportCreated'] },
-        'call.failed': { target: 'preparing.createBackOff', actions: ['noteFailure', 'reportFailure'] },
+        'call.failed': [
+          // Garbage collection or the host's owner removed it after it was found.
+          { guard: 'imageIsGone', target: 'preparing.imageBackOff', actions: ['noteFailure', 'reportFailure'] },
+          { target: 'preparing.createBackOff', actions: ['noteFailure', 'reportFailure'] },
+        ],
       },
     },
     created: { always: [{ guard: 'canStart', target: 'starting' }, { target: 'done' }] },

@@ -34,6 +34,7 @@ export interface ProbeContext extends ProbeInput {
 }
 
 const titles = { startup: 'Startup', readiness: 'Readiness', liveness: 'Liveness' } as const;
+const outcomes = { 'handler.success': 'successful', 'handler.failure': 'failed', 'handler.unknown': 'unknown' } as const;
 
 export const probeMachine = setup({
   types: { context: {} as ProbeContext, input: {} as ProbeInput, events: {} as HandlerEvent },
@@ -52,6 +53,9 @@ export const probeMachine = setup({
     countFailure: assign(({ context }) => ({ successes: 0, failures: context.failures + 1 })),
     reportPassed: sendParent(({ context }) => ({ type: `${context.kind}.passed` })),
     reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed` })),
+    record: ({ context: { deps, kind, name, probedAtMs }, event }) => deps.probed?.({
+      container: name, type: titles[kind], outcome: outcomes[event.type], tookMs: deps.time().nowMs - probedAtMs,
+    }),
     warn: ({ context: { deps, kind, name }, event }) => {
       const verb = event.type === 'handler.failure' ? 'failed' : 'errored';
       deps.event('Warning', 'Unhealthy', `${titles[kind]} probe ${verb}: ${event.message}`, name);
@@ -71,9 +75,9 @@ export const probeMachine = setup({
           ({ deps, name, handler: probe, timeoutMs: (probe.timeoutSeconds || 1) * 1000 }),
       },
       on: {
-        'handler.success': { target: 'judging', actions: 'countSuccess' },
-        'handler.failure': { target: 'judging', actions: ['countFailure', 'warn'] },
-        'handler.unknown': { target: 'waiting', actions: 'warn' },
+        'handler.success': { target: 'judging', actions: ['record', 'countSuccess'] },
+        'handler.failure': { target: 'judging', actions: ['record', 'countFailure', 'warn'] },
+        'handler.unknown': { target: 'waiting', actions: ['record', 'warn'] },
       },
     },
     judging: {

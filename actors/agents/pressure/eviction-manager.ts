@@ -4,7 +4,6 @@
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
-import type { PressureReading } from '../../../cluster/ports/pressure.ts';
 import type { Recorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
 import type { RootActor } from '../../root.ts';
@@ -15,7 +14,12 @@ import { pressureConditions, pressures, shortagesIn } from './conditions.ts';
 import type { Pressure } from './conditions.ts';
 import { evictionMachine } from './machine.ts';
 import { hasStorageLimit, overStorageLimits, victimOf } from './victims.ts';
-import type { PodUse, Victim } from './victims.ts';
+import type { Victim } from './victims.ts';
+import { measureDisks, readPressure, useOf } from './measure.ts';
+import { createImageCollector } from './image-collector.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
 
 export interface EvictionManager {
   /** `node`: the stored Node. Its conditions carry over a restart of the peer. */
@@ -43,7 +47,7 @@ export interface EvictionParts {
 type Done<Value> = (value: Value) => void;
 
 export function createEvictionManager(services: PeerServices, parts: EvictionParts): EvictionManager {
-  const { host } = services, port = host?.ports.pressure;
+  const port = services.host?.ports.pressure;
   const lastSeenMs = new Map<Pressure, number>();
   const loops: RootActor<typeof evictionMachine>[] = [];
   let active: readonly Pressure[] = [], diskIsShort = false, storageCheckedMs = -Infinity;
@@ -51,11 +55,11 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   const candidates = (): PodContext[] =>
     [...parts.pods.values()].filter((actor) => actor.holdsResources()).map((actor) => actor.context());
 
-  function read(containers: readonly string[], done: Done<PressureReading>): void {
-    const op = host?.expect('pressure', pressureLimits.measureTimeoutMs, (reading) =>
-      done(reading ?? { signals: {}, diskBytes: {} }));
-    if (op !== undefined) port?.measure(op, containers);
-  }
+  const allPods = (): PodContext[] => [...parts.pods.values()].map((actor) => actor.context());
+  const images = createImageCollector(services, allPods, (reason, message) => {
+    const node = get(services.state(), objectKey(resources.nodes, '', services.self.name));
+    if (node !== null) parts.recorder.event(node, 'Warning', reason, message);
+  });
 
   function observe(seen: readonly Pressure[]): void {
     const nowMs = services.nowMs(), before = active;
@@ -65,12 +69,13 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   }
 
   function checkNode(done: Done<Victim[]>): void {
-    read([], (reading) => {
+    readPressure(services, [], (reading) => {
       const shortages = shortagesIn(reading);
       observe(shortages.map(({ pressure }) => pressure));
       const diskWasShort = diskIsShort;
       diskIsShort = shortages.some(({ pressure }) => pressure === 'DiskPressure');
       if (diskIsShort && !diskWasShort) storageCheckedMs = -Infinity;
+      if (!diskIsShort) images.observe(reading.signals['imagefs.available']);
       const shortage = shortages.find(({ pressure }) => pressure !== 'DiskPressure');
       if (shortage === undefined) return done([]);
       services.runtime({ call: 'usage' }, (result) => {
@@ -85,27 +90,21 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
 
   function checkStorage(done: Done<Victim[]>): void {
     if (services.nowMs() - storageCheckedMs < pressureLimits.storageIntervalMs) return done([]);
-    const measuresAll = diskIsShort;
+    if (!diskIsShort) return measurePods(false, done);
+    storageCheckedMs = services.nowMs();
+    images.removeAll(() => measurePods(true, done));
+  }
+
+  function measurePods(measuresAll: boolean, done: Done<Victim[]>): void {
     const pods = candidates().filter(({ pod }) => measuresAll || hasStorageLimit(pod));
     if (pods.length === 0) return done([]);
     storageCheckedMs = services.nowMs();
-    const ids = pods.flatMap(({ containers }) => containers.filter(({ gone }) => !gone).map(({ fact }) => fact.id));
-    read(ids, (reading) => addVolumes(pods, reading, (uses) => {
+    measureDisks(services, parts, pods, (uses, reading) => {
       const over = overStorageLimits(uses);
       const shortage = shortagesIn(reading).find(({ pressure }) => pressure === 'DiskPressure');
       const victim = over.length === 0 && measuresAll && shortage !== undefined ? victimOf(shortage, uses) : null;
       done(victim === null ? over : [victim]);
-    }));
-  }
-
-  function addVolumes(pods: readonly PodContext[], { diskBytes }: PressureReading, done: Done<PodUse[]>): void {
-    const uses: PodUse[] = [];
-    for (const facts of pods) {
-      parts.volumes.measure(facts.pod.metadata.uid, (volumes) => {
-        uses.push(useOf(facts, diskBytes, volumes));
-        if (uses.length === pods.length) done(uses);
-      });
-    }
+    });
   }
 
   function evict({ pod, verdict }: Victim): void {
@@ -138,10 +137,4 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     conditions: () => port === undefined ? [] : pressureConditions(active),
     stop: () => loops.forEach((loop) => loop.stop()),
   };
-}
-
-/** Of each container, only the newest run counts. */
-function useOf({ pod, containers }: PodContext, bytesById: PodUse['containers'], volumes: PodUse['volumes']): PodUse {
-  const byName = containers.map(({ fact }) => [fact.name, bytesById[fact.id] ?? 0]);
-  return { pod, volumes, containers: Object.fromEntries(byName) };
 }

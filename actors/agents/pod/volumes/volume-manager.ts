@@ -12,6 +12,7 @@ import type { MountPlan } from './container-mounts.ts';
 import { createPodVolumes } from './pod-volumes.ts';
 import type { PodVolumes } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
+import { measureEmptyDirs } from './measure.ts';
 
 /** Callbacks are called synchronously if there is nothing to wait for. */
 export interface VolumeManager {
@@ -100,10 +101,9 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder):
       });
     },
     measure(uid, done) {
-      const volumes = active.get(uid)?.pod().spec.volumes ?? [];
-      const names = volumes.filter(({ emptyDir }) => emptyDir !== undefined).map(({ name }) => name);
-      if (names.length === 0) return done({});
-      callVolumes(services, { call: 'measure', pod: uid, names }, (reply) => done(reply.ok ? reply.bytes ?? {} : {}));
+      const pod = active.get(uid)?.pod();
+      if (pod === undefined) done({});
+      else measureEmptyDirs(services, recorder, pod, done);
     },
     changes({ pods, references, tokenKeys }) {
       for (const { object } of pods.get(services.self.name) ?? []) {

@@ -1,0 +1,61 @@
+// Removes unused images, least recently used first. The runtime lists only those that this peer pulled.
+
+import { imageLimits } from '../../../cluster/limits/images.ts';
+import { containersOf } from '../../../cluster/objects/pod-containers.ts';
+import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import type { ImageFact } from '../../../cluster/ports.ts';
+import type { Supply } from '../../../cluster/ports/pressure.ts';
+import { podsOnNode } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../services.ts';
+import type { PodContext } from '../pod/context.ts';
+
+export interface ImageCollector {
+  /** Starts a collection if the images' disk is above the high threshold. */
+  observe(disk: Supply | undefined): void;
+  /** Removes every unused image. The eviction manager tries this before it evicts a pod. */
+  removeAll(done: () => void): void;
+}
+
+export function createImageCollector(
+  services: PeerServices, pods: () => readonly PodContext[], warn: (reason: string, message: string) => void,
+): ImageCollector {
+  const { high, low } = services.self.kubelet?.imageGc ?? imageLimits.thresholds;
+  const enabled = high < 100;
+  let collectedMs = -Infinity;
+
+  function isNeeded({ id, names, usedAtMs }: ImageFact): boolean {
+    return services.wallMs() - usedAtMs < imageLimits.ageMsMin
+      || pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id))
+      || podsOnNode(services.state(), services.self.name)
+        .some((pod) => !isEnded(pod) && containersOf(pod).some(({ image }) => names.includes(image)));
+  }
+
+  function collect(bytes: number, done: () => void): void {
+    services.runtime({ call: 'list-images' }, (result) => {
+      if (!result.ok) warn('ImageGCFailed', `Failed to list images: ${result.failure.message}`);
+      const images = result.ok ? result.images ?? [] : [];
+      remove(images.toSorted((a, b) => a.usedAtMs - b.usedAtMs || (a.id < b.id ? -1 : 1)), bytes, done);
+    });
+  }
+
+  // Each image is checked just before its removal, because pods arrive meanwhile.
+  function remove(images: readonly ImageFact[], bytes: number, done: () => void): void {
+    const at = images.findIndex((each) => !isNeeded(each)), image = images[at];
+    if (image === undefined || bytes <= 0) return done();
+    services.runtime({ call: 'remove-image', id: image.id }, (result) => {
+      if (!result.ok) warn('ImageGCFailed', `Failed to remove image ${image.names[0]}: ${result.failure.message}`);
+      remove(images.slice(at + 1), result.ok ? bytes - image.sizeBytes : bytes, done);
+    });
+  }
+
+  return {
+    observe(disk) {
+      if (!enabled || disk?.capacity === undefined || services.nowMs() - collectedMs < imageLimits.intervalMs) return;
+      const used = disk.capacity - disk.available;
+      if (used < disk.capacity * high / 100) return;
+      collectedMs = Infinity;
+      collect(used - disk.capacity * low / 100, () => { collectedMs = services.nowMs(); });
+    },
+    removeAll: (done) => (enabled ? collect(Infinity, done) : done()),
+  };
+}

@@ -1,0 +1,52 @@
+// Reads what the node has left, and how much disk its pods use.
+
+import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import type { PressureReading } from '../../../cluster/ports/pressure.ts';
+import type { Recorder } from '../../recorder.ts';
+import type { PeerServices } from '../../services.ts';
+import type { PodContext } from '../pod/context.ts';
+import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
+import type { PodUse } from './victims.ts';
+
+export interface DiskMeterParts {
+  readonly volumes: Pick<VolumeManager, 'measure'>;
+  readonly recorder: Recorder;
+}
+
+const noReading: PressureReading = { signals: {}, diskBytes: {} };
+
+export function readPressure(
+  { host }: PeerServices, containers: readonly string[], done: (reading: PressureReading) => void,
+): void {
+  if (host?.ports.pressure === undefined) return done(noReading);
+  const op = host.expect('pressure', pressureLimits.measureTimeoutMs, (reading) => done(reading ?? noReading));
+  host.ports.pressure.measure(op, containers);
+}
+
+export function measureDisks(
+  services: PeerServices, { volumes, recorder }: DiskMeterParts, pods: readonly PodContext[],
+  done: (uses: readonly PodUse[], reading: PressureReading) => void,
+): void {
+  if (pods.length === 0) return done([], noReading);
+  const ids = pods.flatMap(({ containers }) => containers.filter(({ gone }) => !gone).map(({ fact }) => fact.id));
+  readPressure(services, ids, (reading) => {
+    const uses: PodUse[] = [];
+    for (const facts of pods) {
+      for (const { fact: { id, name, state } } of facts.containers) {
+        const error = state === 'running' ? reading.diskErrors?.[id] : undefined;
+        if (error === undefined) continue;
+        recorder.event(facts.pod, 'Warning', 'FailedDiskUsage', `Unable to measure container "${name}": ${error}`);
+      }
+      volumes.measure(facts.pod.metadata.uid, (bytes) => {
+        uses.push(useOf(facts, reading.diskBytes, bytes));
+        if (uses.length === pods.length) done(uses, reading);
+      });
+    }
+  });
+}
+
+/** Of each container, only the newest run counts. */
+export function useOf(facts: PodContext, bytesById: PodUse['containers'], volumes: PodUse['volumes']): PodUse {
+  const byName = facts.containers.map(({ fact }) => [fact.name, bytesById[fact.id] ?? 0]);
+  return { pod: facts.pod, volumes, containers: Object.fromEntries(byName) };
+}
