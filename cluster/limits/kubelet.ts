@@ -13,6 +13,8 @@ export const kubeletLimits = {
   /** A runtime call that failed is made again after this, doubling. */
   runtimeRetryMsMin: 1_000,
   runtimeRetryMsMax: 30_000,
+  /** A status that only acknowledges a new spec waits this long, so that the client's next update doesn't conflict. */
+  observedGenerationDelayMs: 1_000,
   /** Changes of a pod's status within this time are written together. */
   statusSettleMs: 20,
   /** A status that could not be written is tried again after this, doubling; the newest is written. */

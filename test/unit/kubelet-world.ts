@@ -43,6 +43,7 @@ export interface KubeletWorld {
 export interface WorldOptions {
   readonly seed?: number;
   readonly runtime?: string;
+  readonly settings?: object;
   /** What the pressure port answers. Without it the node has no such port. */
   readonly reading?: object;
   readonly faults?: Partial<ContainerFaults>;
@@ -130,6 +131,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
       self: {
         id: peerId('id-1'), name: nodeName('n1'), hostIP: '10.0.0.1', version: 'v1.36.0',
         labels: { 'shoal.dev/api-port': '6443', zone: 'a' },
+        kubelet: options.settings,
         nodeInfo: { containerRuntimeVersion: `${options.runtime ?? 'simulated'}://1` },
         capacity: options.capacity ?? { cpuMilli: 4000, memoryBytes: 8 * 2 ** 30, pods: 110 },
       },
@@ -208,7 +210,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
 
 function tellCall(call: RuntimeCall, tell: (line: string) => void): void {
   switch (call.call) {
-    case 'list': case 'image': case 'usage': return;
+    case 'list': case 'image': case 'usage': case 'list-images': return;
     case 'pull': return tell(`call pull ${call.image}`);
     case 'create-sandbox': {
       const { pod, attempt } = call.sandbox;

@@ -5,7 +5,7 @@
 // final (Succeeded, Failed) is never changed again.
 
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Pod, PodStatus } from '../../../cluster/objects/types.ts';
 import { uid as asUid } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -33,6 +33,7 @@ export interface ReporterHooks {
 export function createReporter(services: PeerServices, pod: Pod, hooks: ReporterHooks): Reporter {
   const key = keyOf(resources.pods, pod);
   let timer: unknown = null, writing = false, stopped = false, failures = 0;
+  let holdTimer: unknown = null;
 
   function flushIn(ms: number): void {
     if (timer !== null || stopped || writing) return;
@@ -41,6 +42,17 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
 
   function flush(): void {
     timer = null;
+    write(true);
+  }
+
+  function hold(): void {
+    holdTimer ??= services.clock.setTimeout(() => {
+      holdTimer = null;
+      write(false);
+    }, limits.observedGenerationDelayMs);
+  }
+
+  function write(mayHold: boolean): void {
     if (stopped || writing) return;
     const view = hooks.view();
     if (view.facts.removed) {
@@ -50,7 +62,10 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
     const stored = get<Pod>(services.state(), key);
     // Gone or replaced: its deletion is on its way to us.
     if (stored === null || stored.metadata.uid !== pod.metadata.uid) return;
-    const op = statusOp(services, view, stored) ?? (view.ended ? farewell(stored) : null);
+    const status = newStatus(services, view, stored);
+    if (mayHold && status !== null && !view.ended && onlyObserves(status, stored.status ?? {})) return hold();
+    const op = status !== null ? updateOp(resources.pods, stored, { ...stored, status })
+      : view.ended ? farewell(stored) : null;
     if (op === null) return;
     writing = true;
     services.submit([op], null, written);
@@ -74,18 +89,28 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
     stop() {
       stopped = true;
       if (timer !== null) services.clock.clearTimeout(timer);
+      if (holdTimer !== null) services.clock.clearTimeout(holdTimer);
     },
   };
 }
 
 /** Null: the state has it already, or it is final. */
-function statusOp(services: PeerServices, view: PodView, stored: Pod): Op | null {
+function newStatus(services: PeerServices, view: PodView, stored: Pod): PodStatus | null {
   if (isEnded(stored)) return null;
   const status = podStatus(view, stored, {
     time: { nowMs: services.nowMs(), wallMs: services.wallMs() },
     hostIP: services.self.hostIP, scheme: runtimeOf(services.self.nodeInfo) ?? 'shoal',
   });
-  return sameContent(status, stored.status) ? null : updateOp(resources.pods, stored, { ...stored, status });
+  return sameContent(status, stored.status) ? null : status;
+}
+
+/** The two differ in nothing but the generation that they have observed. */
+function onlyObserves(next: PodStatus, stored: PodStatus): boolean {
+  const masked = (status: PodStatus): PodStatus => ({
+    ...status, observedGeneration: 0,
+    conditions: (status.conditions ?? []).map((condition) => ({ ...condition, observedGeneration: 0 })),
+  });
+  return next.observedGeneration !== stored.observedGeneration && sameContent(masked(next), masked(stored));
 }
 
 /** Nothing runs any more: the object may go, once nobody's finalizer holds it. */

@@ -19,6 +19,7 @@ import { drop, moveOne, moveUp, offer } from './queue.ts';
 import type { PodQueue } from './queue.ts';
 import { updateView } from './view.ts';
 import type { ClusterView } from './view.ts';
+import { isResized } from '../../../cluster/objects/requests.ts';
 
 const watched = [
   resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, resources.pods,
@@ -69,7 +70,7 @@ function noticePod(queue: PodQueue, { type, key, object, previous }: Change, now
   return same ? undefined : moveOne(queue, key, nowMs);
 }
 
-/** A placed pod went away, or ended; or room is not kept any more for one that waits. */
+/** A placed pod went away, ended or was resized; or room is not kept any more for one that waits. */
 function makesRoom({ type, object, previous }: Change): boolean {
   const before = previous as Pod | null, now = object as Pod;
   const kept = before?.status?.nominatedNodeName;
@@ -77,7 +78,7 @@ function makesRoom({ type, object, previous }: Change): boolean {
     return type === 'DELETED' || !isForScheduler(now) || now.status?.nominatedNodeName !== kept;
   }
   const held = before !== null && (before.spec.nodeName ?? '') !== '' && !isEnded(before);
-  return held && (type === 'DELETED' || isEnded(now));
+  return held && (type === 'DELETED' || isEnded(now) || isResized(before, now));
 }
 
 /** Applies the change to the view, and says what it means to pods that are waiting. */
