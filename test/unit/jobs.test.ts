@@ -119,6 +119,20 @@ test('every end is counted once, and never too many run, whatever leaders and co
 });
 
 // Seed 104 of three peers: a Job that was to go seven minutes later.
+test('a CronJob runs at the local time of its zone', () => {
+  const world = createWorld();
+  world.lead();
+  world.run(1_000);
+  const jobTemplate = { spec: { template: { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'x' }] } } } };
+  create(world, JSON.stringify({
+    apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'nightly' },
+    spec: { schedule: '1 3 * * *', timeZone: 'America/New_York', jobTemplate },
+  }));
+  world.run(70_000);
+  assert.equal(jobs(world).map(({ metadata }) => metadata.annotations['batch.kubernetes.io/cronjob-scheduled-timestamp']),
+    ['2026-11-24T03:01:00-05:00']);
+});
+
 test('what a clock that was ahead has written puts nothing off', () => {
   const world = createWorld(), ahead = '2026-11-24T09:00:00Z';
   world.lead();

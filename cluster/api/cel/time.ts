@@ -1,10 +1,11 @@
 // Times and durations: reading, writing, adding, and the parts of a date.
 //
-// Time zones are UTC and fixed offsets (`+02:00`); zones by name need a table of history that the core does
-// not carry, and are refused by name. Source of facts: cel-spec langdef.md (timestamps, durations), cel-go
+// Time zones are IANA names or fixed offsets (`+02:00`).
+// Source of facts: cel-spec langdef.md (timestamps, durations), cel-go
 // common/types (ranges, texts), Go's time.ParseDuration and RFC 3339.
 // What always holds: a Timestamp lies in the years 1 to 9999, a Duration in 64 bits of nanoseconds.
 
+import { timeZoneNamed } from '../../timezones/zones.ts';
 import { global, method } from './functions.ts';
 import type { Overload } from './functions.ts';
 import { compareNumbers, Duration, Fault, isInt, Timestamp } from './values.ts';
@@ -93,8 +94,10 @@ export function durationText({ nanos }: Duration): string {
 // ── parts ────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Seconds east of UTC; a Fault for a zone that is not known. */
-function zoneSeconds(zone: string): number | Fault {
+function zoneSeconds(zone: string, atMs: number): number | Fault {
   if (zone === 'UTC' || zone === '' || zone === 'Z') return 0;
+  const named = timeZoneNamed(zone);
+  if (named !== null) return named(atMs).offsetMs / 1000;
   const found = /^([+-]?)(\d{2}):(\d{2})$/.exec(zone);
   if (found === null) return new Fault(`unknown time zone ${zone}`);
   const [, sign, hours, minutes] = found;
@@ -105,7 +108,7 @@ type Part = (date: Date, millis: number) => number;
 
 function part(of: Part): (time: Timestamp, zone?: unknown) => Value | Fault {
   return ({ nanos }, zone) => {
-    const offset = typeof zone === 'string' ? zoneSeconds(zone) : 0;
+    const offset = typeof zone === 'string' ? zoneSeconds(zone, Number(floorDivide(nanos, 1_000_000n))) : 0;
     if (offset instanceof Fault) return offset;
     const seconds = floorDivide(nanos, second), millis = Number((nanos - seconds * second) / 1_000_000n);
     return BigInt(of(new Date((Number(seconds) + offset) * 1000), millis));

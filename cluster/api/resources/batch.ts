@@ -8,7 +8,7 @@ import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import {
   ageColumn, nameColumn, selectorText, since, sizeOf, text, textOf, wide, workloadColumns,
 } from './columns.ts';
-import { scheduleError, zoneMs } from './cron.ts';
+import { cronZone, scheduleError } from './cron.ts';
 import { at, fieldsOf, filled, isMissing, listAt, numberAt, textAt, withAt, withoutAt } from '../../objects/fields.ts';
 import { served, statusful } from './kind.ts';
 import { nameErrors } from './names.ts';
@@ -16,7 +16,7 @@ import { containerColumns, templateAt, withTemplate } from './podtemplate.ts';
 import { validateTemplate } from './podvalidate.ts';
 import { among, atLeast, each, fixed, judge, mustBe, onCreate, onUpdate } from './rules.ts';
 import type { Rule } from './rules.ts';
-import { forbidden, immutable, invalid, notSupported, required, sameJson } from './validate.ts';
+import { immutable, invalid, notSupported, required, sameJson } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 import { validateLabelSelector } from './workload.ts';
 
@@ -284,10 +284,5 @@ function validateZone(errors: Errors, value: unknown, path: string): void {
     return invalid(errors, path, value,
       'timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones');
   }
-  if (!/^[A-Za-z0-9+_-]+(\/[A-Za-z0-9+_-]+){0,2}$/.test(String(value))) {
-    return invalid(errors, path, value, `unknown time zone ${String(value)}`);
-  }
-  if (zoneMs(String(value)) === null) {
-    forbidden(errors, path, `timeZone ${JSON.stringify(value)} is not supported by Shoal yet`);
-  }
+  if (cronZone(String(value)) === null) invalid(errors, path, value, `unknown time zone ${String(value)}`);
 }

@@ -2,6 +2,10 @@
 // text that is none; and the time zones that they may be meant in.
 // Source: crontab(5) and the parser that Kubernetes uses (its messages are kept, for people search for them).
 
+import { fixedZone } from '../../timezones/rule.ts';
+import type { TimeZone } from '../../timezones/rule.ts';
+import { timeZoneNamed } from '../../timezones/zones.ts';
+
 const names: Readonly<Record<string, string>> = {
   '@yearly': '0 0 1 1 *', '@annually': '0 0 1 1 *', '@monthly': '0 0 1 * *', '@weekly': '0 0 * * 0',
   '@daily': '0 0 * * *', '@midnight': '0 0 * * *', '@hourly': '0 * * * *',
@@ -109,10 +113,13 @@ function plainNumber(text: string): number | string {
   return `failed to parse int from ${text}: strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`;
 }
 
-/**
- * How far the clocks of a time zone are ahead of UTC; null: it is not known here. Those that change twice a
- * year are tables of their own, which differ from machine to machine: leaders would not agree.
- */
+/** The zone that a CronJob's `timeZone` names, or null if it is unknown. */
+export function cronZone(name = 'UTC'): TimeZone | null {
+  const fixedMs = zoneMs(name);
+  return fixedMs === null ? timeZoneNamed(name) : fixedZone(fixedMs);
+}
+
+/** The offset of `Etc/GMT±N`, or of UTC under any of its names and in any case. Null for all other zones. */
 export function zoneMs(name: string): number | null {
   if (/^(Etc\/)?(UTC|UCT|GMT|GMT[+-]?0|Zulu|Universal|Greenwich)$/i.test(name)) return 0;
   // West of Greenwich is positive in these names.

@@ -12,7 +12,7 @@ import {
   controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
-import { parseSchedule, zoneMs } from '../../../../cluster/api/resources/cron.ts';
+import { cronZone, parseSchedule } from '../../../../cluster/api/resources/cron.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/time.ts';
@@ -25,8 +25,9 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
-import { timeAfter, timeUpTo } from './times.ts';
+import { localTimeAfter, localTimestamp, localTimeUpTo } from './local-times.ts';
 import { noteOf } from '../pod-creation.ts';
+import { warningOf } from '../steps.ts';
 
 export const cronJobController: ControllerDefinition = {
   name: 'cronjob',
@@ -79,6 +80,10 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
     ...old.ops.length === 0 ? [] : [old],
     ...denied === undefined ? [] : [{ ops: [], denied, refused: refused(cron) }],
   ];
+  if (cronZone(cron.spec.timeZone) === null) {
+    // A peer with newer time zone data has accepted it.
+    return { steps, notes: [warningOf(cron, 'UnknownTimeZone', `invalid timeZone: "${cron.spec.timeZone}"`)] };
+  }
   return nextMs === null ? { steps } : { steps, requeueAfterMs: nextMs - nowWallMs };
 }
 
@@ -152,19 +157,16 @@ interface Times { readonly dueMs: number | null; readonly nextMs: number | null 
 
 function timesOf(cron: CronJob, nowMs: number): Times {
   const { spec, metadata } = cron, lastMs = sinceMs(cron);
-  const aheadMs = zoneMs(spec.timeZone ?? 'UTC');
-  if (spec.suspend === true || metadata.deletionTimestamp !== undefined || aheadMs === null) {
+  const zone = cronZone(spec.timeZone);
+  if (spec.suspend === true || metadata.deletionTimestamp !== undefined || zone === null) {
     return { dueMs: null, nextMs: null };
   }
   const schedule = parseSchedule(spec.schedule);
   const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
   // `@every` counts from the last one, however long ago that was.
-  const dueMs = timeUpTo(schedule, lastMs + aheadMs, nowMs + aheadMs);
-  const nextMs = timeAfter(schedule, (dueMs ?? ('everyMs' in schedule ? lastMs : nowMs) + aheadMs));
-  return {
-    dueMs: dueMs === null || dueMs - aheadMs < nowMs - deadlineMs ? null : dueMs - aheadMs,
-    nextMs: nextMs === null ? null : nextMs - aheadMs,
-  };
+  const dueMs = localTimeUpTo(schedule, zone, lastMs, nowMs);
+  const nextMs = localTimeAfter(schedule, zone, dueMs ?? ('everyMs' in schedule ? lastMs : nowMs));
+  return { dueMs: dueMs === null || dueMs < nowMs - deadlineMs ? null : dueMs, nextMs };
 }
 
 interface Start {
@@ -181,13 +183,14 @@ function startOf(state: State, cron: CronJob, dueMs: number, context: ReconcileC
   const name = `${cron.metadata.name}-${Math.floor(dueMs / 60_000)}`;
   const { namespace = '' } = cron.metadata, times = { lastScheduleTime: rfc3339(dueMs) };
   if (get(state, objectKey(resources.jobs, namespace, name)) !== null) return { times, notes: [] };
+  const zone = cronZone(cron.spec.timeZone), scheduled = zone === null ? rfc3339(dueMs) : localTimestamp(zone, dueMs);
   const born = newborn({
     apiVersion: 'batch/v1', kind: 'Job', spec,
     metadata: {
       name, namespace, generation: 1, ownerReferences: [ownerReference(cron)],
       ...metadata?.labels === undefined ? {} : { labels: metadata.labels },
       annotations: {
-        ...metadata?.annotations, 'batch.kubernetes.io/cronjob-scheduled-timestamp': rfc3339(dueMs),
+        ...metadata?.annotations, 'batch.kubernetes.io/cronjob-scheduled-timestamp': scheduled,
       },
     },
   }, { uid: context.newUid(), nowWallMs: context.nowWallMs });
