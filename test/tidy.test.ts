@@ -39,6 +39,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 const entries = [
   /^bench\/kubernetes\/worker\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|differential)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
+  /^runtime\/ports\/watchdog\/main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,

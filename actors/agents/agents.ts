@@ -13,6 +13,7 @@ import { agentFactories } from './list.ts';
 import { createRestartNotice } from './restart-notice.ts';
 import { shutDownPods } from './shutdown.ts';
 import type { ShutdownGrace } from './shutdown.ts';
+import { createFencingAgent } from './fencing/agent.ts';
 
 export interface Agents {
   /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
@@ -36,9 +37,11 @@ export interface Agents {
 
 /** `readinessChanged` lets the peer tell the leader without waiting for the next heartbeat. */
 export function createAgents(services: PeerServices, readinessChanged: () => void): Agents {
-  const kubelet = createKubelet(services, createRecorder(services, 'kubelet', services.self.name));
+  const recorder = createRecorder(services, 'kubelet', services.self.name);
+  const fencing = createFencingAgent(services, recorder);
+  const kubelet = createKubelet(services, recorder, fencing);
   const notice = createRestartNotice(services);
-  const agents: readonly Agent[] = [kubelet, notice, ...agentFactories.flatMap((create) => create(services) ?? [])];
+  const agents: readonly Agent[] = [kubelet, notice, fencing, ...agentFactories.flatMap((create) => create(services) ?? [])];
   let started = false;
   let wasReady: boolean | null = null;
 

@@ -6,6 +6,7 @@ import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
+import type { GuardReply, WatchdogPort } from './watchdog.ts';
 
 /** A port's methods, and the events that its adapter delivers (`never` if it has none). */
 export interface HostContract<Port, Event> {
@@ -20,6 +21,7 @@ export interface HostContracts {
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;
+  readonly watchdog: HostContract<WatchdogPort, GuardReply>;
 }
 
 export type HostPortName = keyof HostContracts;

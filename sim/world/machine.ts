@@ -48,6 +48,8 @@ import type { Witness } from './witness.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { LevelCheck } from '../check/levels.ts';
 import { foundingLevel, initialRelease, releaseConfig } from './upgrade.ts';
+import { createSimWatchdog } from '../ports/watchdog.ts';
+import type { SimWatchdog } from '../ports/watchdog.ts';
 
 export interface Machine {
   /** From 1. */
@@ -67,6 +69,7 @@ export interface Machine {
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly storage: SimStorage;
+  readonly watchdog: SimWatchdog;
   readonly traffic: SimTraffic;
   readonly podNetwork: SimPodNetwork;
   /** Through which its process calls into the world. */
@@ -195,6 +198,7 @@ export function createMachine(
       ...world.nodes?.[number - 1]?.host,
     }),
     podNetwork: createSimPodNetwork(),
+    watchdog: createSimWatchdog(scheduler, () => machine.host, () => driftOf(machine, plan)),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
     blank: (number > 1 && plan.formed !== true) || generation > 0,
@@ -254,6 +258,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
     volumes: machine.storage.open(deliver),
+    watchdog: machine.watchdog.open(clock, deliver),
     once: world.once,
     probes: {
       run(op, request) {

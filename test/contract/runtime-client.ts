@@ -49,13 +49,11 @@ export async function withRuntime(kind, body) {
     pod, sandbox, image, attempt: 0, args: [], workingDir: '', env: [], stdin: false, tty: false,
     cpuRequestMilli: 0, cpuLimitMilli: 0, memoryLimitBytes: 0,
   };
+  const create = (spec) => call({ call: 'create-container', container: { ...defaults, name: randomUUID(), ...spec } });
   try {
     await body({
-      dir, image, call,
-      async start(spec) {
-        const id = await call({ call: 'create-container', container: { ...defaults, name: randomUUID(), ...spec } });
-        return call({ call: 'start-container', id });
-      },
+      dir, image, call, sandbox, create,
+      start: async (spec) => call({ call: 'start-container', id: await create(spec) }),
       log: (container, options, isEnough) => collect((id, credit) => port.openLog(id, container,
         { follow: false, timestamps: false, tailLines: null, sinceMs: null, ...options }, credit), port.logCredit, isEnough),
       exec: (container, script) => collect((id, credit) => port.openFlow(id,

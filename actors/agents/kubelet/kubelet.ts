@@ -46,6 +46,7 @@ import { createStatsPages } from '../stats/pages.ts';
 import type { StatsPages } from '../stats/pages.ts';
 import { newDistribution, observe } from '../../../cluster/metrics.ts';
 import type { Distribution } from '../../../cluster/metrics.ts';
+import type { FencingAgent } from '../fencing/agent.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -80,7 +81,7 @@ export interface KubeletFigures {
   readonly containers: Readonly<Record<ContainerFact['state'], number>>;
 }
 
-export function createKubelet(services: PeerServices, recorder: Recorder): Kubelet {
+export function createKubelet(services: PeerServices, recorder: Recorder, fencing?: FencingAgent): Kubelet {
   const pods = new Map<string, PodActor>(), nodeName = services.self.name;
   /** Pods that fit once those are gone whose objects were deleted by force: their programs still stop. */
   const waiting = new Map<string, Pod>();
@@ -174,7 +175,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder): Kubel
     if (verdict !== null) recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     const rejected = verdict === null ? null
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
-    const parts = { recorder, puller, volumes, lookup, over: () => drop(uid) };
+    const parts = { recorder, puller, volumes, lookup, fencing, over: () => drop(uid) };
     pods.set(uid, createPodActor(services, parts, { pod, ...found, verdict: rejected }));
   }
 

@@ -24,6 +24,7 @@ import type { Puller } from './puller.ts';
 import { createReporter } from './reporter.ts';
 import { createResizer } from '../pod/resizer.ts';
 import { countProbe } from '../pod/probe-counts.ts';
+import type { FencingAgent } from '../fencing/agent.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -55,6 +56,7 @@ export interface PodActorParts {
   readonly puller: Puller;
   readonly volumes: VolumeManager;
   readonly lookup: Lookup;
+  readonly fencing?: FencingAgent | undefined;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
 }
@@ -155,7 +157,8 @@ export function createPodActor(
 const timeOf = (services: PeerServices): Time => ({ nowMs: services.nowMs(), wallMs: services.wallMs() });
 
 function dependencies(
-  services: PeerServices, { recorder, puller, volumes, lookup }: PodActorParts, facts: PodContext, handle: Handle,
+  services: PeerServices, { recorder, puller, volumes, lookup, fencing }: PodActorParts, facts: PodContext,
+  handle: Handle,
 ): PodDependencies {
   const { self, clock } = services;
 
@@ -168,6 +171,10 @@ function dependencies(
     if (request.call === 'pull') return puller.pull(request.image, reply, facts.pod);
     if (request.call === 'create-container') {
       return volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', request.container, reply);
+    }
+    if (request.call === 'start-container' && fencing !== undefined) {
+      const sandbox = facts.containers.find(({ fact }) => fact.id === request.id)?.fact.sandbox ?? '';
+      return fencing.startContainer(facts.pod, { id: request.id, sandbox, done: reply });
     }
     if (request.call === 'create-sandbox') facts.creatingSandbox = true;
     services.runtime(request, reply);

@@ -10,6 +10,7 @@ import { forbidden, invalid, required, sameJson, tooLong } from '../resources/va
 import type { Errors } from '../resources/validate.ts';
 import type { KubeObject, ObjectMeta, StatusCause } from '../../objects/types.ts';
 import type { JsonObject } from '../../objects/json.ts';
+import { validateFencing } from '../resources/fencing.ts';
 
 /** Finalizers that need no domain before their name. */
 const standardFinalizers = ['orphan', 'foregroundDeletion', 'kubernetes'];
@@ -25,6 +26,7 @@ export function validateMetadata(
   let bytes = 0;
   for (const [key, value] of Object.entries(metadata.annotations ?? {})) bytes += key.length + value.length;
   if (bytes > limits.annotationsCharsMax) tooLong(errors, 'metadata.annotations', limits.annotationsCharsMax);
+  if (resource.custom !== true) validateFencing(errors, object, old);
   validateOwners(errors, metadata.ownerReferences ?? []);
   validateFinalizers(errors, metadata.finalizers ?? [], old, resource.custom === true);
   return errors;

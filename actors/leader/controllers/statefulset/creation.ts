@@ -23,6 +23,9 @@ import { claimsOfOrdinal } from './claims.ts';
 import { isBelowPartition, isWanted, newStatefulPod, podName } from './identity.ts';
 import type { PodsByOrdinal } from './plan.ts';
 import type { Versions } from './versions.ts';
+import { markAlwaysFenced } from '../../../../cluster/objects/fencing.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
 
 const user = controllerUser('statefulset-controller');
 
@@ -57,7 +60,7 @@ export function podCreationSteps(
     const version = isBelowPartition(set, ordinal) ? versions.current : versions.update;
     const pod = newStatefulPod(set, ordinal, version, context);
     const denied = namesake === null ? metadataProblem(pod) : alreadyExists(podResource, pod.metadata.name);
-    if (denied === null) pods.push(pod);
+    if (denied === null) pods.push(levelOf(state) > featureLevels.initial ? markAlwaysFenced(pod) : pod);
     else failures.push({ ops: [], denied, refused: warningOf(set, 'FailedCreate', `${action(pod)} failed error: `) });
   }
   const creation: Creation = {

@@ -1,0 +1,28 @@
+// The write that renews a fenced pod's Lease, and the rule for when it counts.
+
+import { fenceLeaseKey, newFenceLease } from '../../../cluster/objects/fencing.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { isEnded } from '../../../cluster/objects/pod-state.ts';
+import type { Lease, Pod } from '../../../cluster/objects/types.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Op } from '../../../cluster/state/types.ts';
+import type { PeerServices, SubmitOutcome } from '../../services.ts';
+
+/** It expects no revision, so that a slow renewal doesn't make the next one conflict. */
+export function renewalOp(services: PeerServices, pod: Pod): Op {
+  const key = fenceLeaseKey(pod.metadata.uid), stored = get<Lease>(services.state(), key);
+  const lease = newFenceLease(pod, { uid: stored?.metadata.uid ?? services.newUid(), nowWallMs: services.wallMs() });
+  if (stored === null) return { op: 'create', key, object: lease };
+  return { op: 'update', key, object: { ...lease, metadata: stored.metadata } };
+}
+
+/**
+ * A renewal counts if it changed the Lease, which restarts the leader's wait, and the pod was not failed over
+ * before it. `state` has applied the renewal, and so every entry before it.
+ */
+export function isGranted(state: State, pod: Pod, outcome: SubmitOutcome): boolean {
+  if (!outcome.ok || outcome.objects[0]?.metadata.resourceVersion !== String(outcome.revision)) return false;
+  const current = get<Pod>(state, keyOf(resources.pods, pod));
+  return current?.metadata.uid === pod.metadata.uid && !isEnded(current);
+}

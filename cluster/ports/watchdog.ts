@@ -1,0 +1,26 @@
+// The port for the watchdog, which kills a fenced pod when its lease expires, whatever has become of the peer.
+
+/**
+ * From a pod's deadline on, none of its guarded containers runs, and none of them can be started any more.
+ * Orders accumulate, and they outlive the peer. A pod is released by letting its deadline pass.
+ */
+export interface WatchdogPort {
+  /** Replies once a running watchdog has the order. */
+  guard(op: string, order: GuardOrder): void;
+}
+
+export interface GuardOrder {
+  readonly podUid: string;
+  /** On this peer's monotonic clock. */
+  readonly deadlineMs: number;
+  /** True if a committed renewal backs the deadline. Otherwise it applies only if the pod has none yet. */
+  readonly renewed: boolean;
+  /** Ids to guard in addition to those of earlier orders. The sandboxes must be running. */
+  readonly sandboxes: readonly string[];
+  readonly containers: readonly string[];
+}
+
+export interface GuardReply {
+  /** Why the pod can't be guarded, or null if it is. */
+  readonly problem: string | null;
+}

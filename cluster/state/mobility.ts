@@ -1,0 +1,35 @@
+// Whether a pod's claims let it run on another node.
+
+import type { NodeSelector } from '../objects/placement-types.ts';
+import { claimKey, localVolumeOf, volumeKey } from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import type { Pod } from '../objects/types.ts';
+import { get } from './query.ts';
+import type { State } from './state.ts';
+
+/** `unknown` while a claim has no volume. */
+export function mobilityOf(state: State, pod: Pod): 'movable' | 'local' | 'unknown' {
+  // The claims of ephemeral volumes are deleted with the pod, so they don't tie its replacement.
+  const names = (pod.spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+  const volumes = names.map((name) => {
+    const claim = get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name));
+    return get<PersistentVolume>(state, volumeKey(claim?.spec.volumeName ?? ''));
+  });
+  if (volumes.some((volume) => volume !== null && isLocal(volume))) return 'local';
+  return volumes.includes(null) ? 'unknown' : 'movable';
+}
+
+function isLocal(volume: PersistentVolume): boolean {
+  const required = volume.spec.nodeAffinity?.required;
+  return volume.spec.local !== undefined || localVolumeOf(volume) !== null
+    || (required !== undefined && namesOneNode(required));
+}
+
+function namesOneNode({ nodeSelectorTerms = [] }: NodeSelector): boolean {
+  const names = nodeSelectorTerms.flatMap(({ matchExpressions = [], matchFields = [] }): readonly (string | null)[] => {
+    const byName = [...matchExpressions, ...matchFields].find(({ key, operator }) =>
+      operator === 'In' && (key === 'kubernetes.io/hostname' || key === 'metadata.name'));
+    return byName?.values ?? [null];
+  });
+  return new Set(names).size === 1 && !names.includes(null);
+}

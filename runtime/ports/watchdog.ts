@@ -1,0 +1,94 @@
+// The watchdog port: writes each order to a file that a separate process enforces (watchdog/main.ts).
+// Nothing is started or written before the first order.
+
+import { join, resolve } from 'node:path';
+import { fencingLimits } from '../../cluster/limits/fencing.ts';
+import type { ContainersPort, HostEvent } from '../../cluster/ports.ts';
+import type { GuardOrder, WatchdogPort } from '../../cluster/ports/watchdog.ts';
+import { createEnforcer } from './watchdog/enforcer.ts';
+import { createLauncher } from './watchdog/launcher.ts';
+import { mayKill, scanProcesses } from './watchdog/processes.ts';
+import { bootMs, readRecord, readRecords, removeRecord, writeRecord } from './watchdog/records.ts';
+
+export interface WatchdogOptions {
+  /** The container runtime's name and directory. */
+  readonly runtime: ContainersPort['name'];
+  readonly runtimeDir: string;
+  /** The PeerId. */
+  readonly owner: string;
+  /** The clock that orders refer to. */
+  nowMs(): number;
+  deliver(event: HostEvent<'watchdog'>): void;
+}
+
+/** In memory where possible: a stalled disk is a likely reason for a lease to expire. */
+export const watchdogDir = (runtimeDir: string, owner: string): string =>
+  process.getuid?.() === 0 ? join('/run/shoal-fence', owner) : resolve(runtimeDir, 'fence');
+
+/** `close` leaves the watchdog process running. */
+export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close(): void } {
+  const dir = watchdogDir(options.runtimeDir, options.owner);
+  const processDir = options.runtime === 'process' ? resolve(options.runtimeDir, 'containers') : null;
+  const closed = new AbortController();
+  const confirm = createLauncher(dir, closed.signal), enforce = createEnforcer(dir);
+  let backupTimer: NodeJS.Timeout | undefined;
+
+  async function guard({ podUid, renewed, sandboxes, containers, ...order }: GuardOrder): Promise<void> {
+    if (process.platform !== 'linux') throw new Error('fenced failover needs Linux');
+    if (processDir === null) sandboxes.forEach(requireKillable);
+    // The boot clock is read first, so that a pause between the two readings makes the deadline earlier.
+    const orderedMs = bootMs() + (order.deadlineMs - options.nowMs());
+    const known = readRecord(dir, podUid);
+    if (known === null) removeOldRecords(dir);
+    const deadlineMs = Math.max(known?.deadlineMs ?? orderedMs, renewed ? orderedMs : -Infinity);
+    const ids = bounded([...new Set([...known?.ids ?? [], ...sandboxes, ...containers])], processDir);
+    writeRecord(dir, { podUid, deadlineMs, ids, processDir, writtenMs: bootMs() });
+    backupTimer ??= setInterval(backUp, fencingLimits.killMarginMs / 2);
+    await confirm(bootMs());
+  }
+
+  /** The peer enforces the deadlines too, in case the watchdog is stopped or can't be restarted. */
+  function backUp(): void {
+    try {
+      if (enforce(bootMs())) return;
+      clearInterval(backupTimer);
+      backupTimer = undefined;
+    } catch {
+      // The next round tries again, and the next order reports the error.
+    }
+  }
+
+  return {
+    guard(op, order) {
+      void guard(order).then(() => null, (error: Error) => error.message).then((problem) => {
+        if (!closed.signal.aborted) options.deliver({ type: 'host', port: 'watchdog', op, event: { problem } });
+      });
+    },
+    close() {
+      closed.abort();
+      clearInterval(backupTimer);
+    },
+  };
+}
+
+function requireKillable(sandbox: string): void {
+  if (scanProcesses()(sandbox, null).some(mayKill)) return;
+  throw new Error("its sandbox has stopped, or this peer may not kill the sandbox's processes; "
+    + 'the peer must run as root, on the same host as the container engine');
+}
+
+function bounded(ids: readonly string[], processDir: string | null): readonly string[] {
+  const surplus = ids.length - fencingLimits.guardedIdsMax;
+  if (surplus <= 0) return ids;
+  const processes = scanProcesses();
+  return ids.filter((id, position) => position >= surplus || processes(id, processDir).length > 0);
+}
+
+function removeOldRecords(dir: string): void {
+  const old = readRecords(dir).filter(({ deadlineMs }) => bootMs() - deadlineMs > fencingLimits.recordRetentionMs);
+  if (old.length === 0) return;
+  const processes = scanProcesses();
+  for (const { podUid, ids, processDir } of old) {
+    if (ids.every((id) => processes(id, processDir).length === 0)) removeRecord(dir, podUid);
+  }
+}
