@@ -18,6 +18,8 @@ import type { SimRequest } from './ports/clients.ts';
 import { createWorld } from './world/world.ts';
 import type { World, WorldOptions } from './world/world.ts';
 import { startUsers } from './users/workload.ts';
+import { toleratingPods } from './check/tolerating.ts';
+import { fencedPodAnnotation } from '../cluster/objects/fencing.ts';
 
 export interface RunResult {
   readonly plan: FaultPlan;
@@ -88,9 +90,12 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
 /** From the last fault to the end. `settledMs`: when all was as desired, null if it never was. */
 function heal(world: World): { readonly settledMs: number | null; readonly undecided: number } {
   const { heap, checker, plan } = world;
-  // Pods that can't be replaced wait out their toleration on a node that is lost for good.
-  const toleratedMs = plan.core === undefined ? 0 : limits.defaultTolerationSeconds * 1000;
-  const settledMs = awaitDesired(world, plan.healMs + plan.boundMs + toleratedMs);
+  const boundMs = plan.healMs + plan.boundMs;
+  let settledMs = awaitDesired(world, boundMs, viewWithTolerations);
+  // Only the pods that wait out their toleration on a lost node, and what depends on them, get more time.
+  if (settledMs !== null && plan.core !== undefined) {
+    settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000);
+  }
   if (settledMs !== null) awaitSilence(world, heap.nowMs() + windDownMs);
   world.run(plan.minutes * 60_000);
   checkAnswered(world);
@@ -98,17 +103,17 @@ function heal(world: World): { readonly settledMs: number | null; readonly undec
 }
 
 /** Runs until all is as desired, and says when that was; null on a violation, of the bound for one. */
-export function awaitDesired(world: World, untilMs: number): number | null {
+export function awaitDesired(world: World, untilMs: number, look = viewOf): number | null {
   const { heap } = world;
   let missing: Unsettled | null = null;
   while (world.violation() === null && heap.nowMs() < untilMs) {
-    missing = unsettled(viewOf(world)) ?? askedFor(world);
+    missing = unsettled(look(world)) ?? askedFor(world);
     if (missing === null) return heap.nowMs();
     world.run(Math.min(untilMs, heap.nowMs() + lookEveryMs));
   }
   if (missing !== null) {
     world.report(missing.oracle,
-      `${Math.round(world.plan.boundMs / 1000)} s after the last fault: ${missing.what}`);
+      `${Math.round((untilMs - world.plan.healMs) / 1000)} s after the last fault: ${missing.what}`);
   }
   return null;
 }
@@ -142,17 +147,18 @@ export function awaitSilence(world: World, untilMs: number): void {
   if (missing !== null) world.report(missing.oracle, `after a while of silence: ${missing.what}`);
 }
 
-/** Events (the Kubernetes object) go when they are old, whatever else happens. */
+/** Events (the Kubernetes object) go when they are old, and fenced pods' Leases are renewed, whatever else happens. */
 function writesSince(
   { checker: { history } }: World, index: number,
 ): { readonly entries: number; readonly written: readonly string[] } {
   const changes = history.changes().filter(({ revision }) => revision > index);
-  const aged = changes.filter(({ type, key }) => type === 'DELETED'
-    && splitKey(key).resource === resources.events);
-  const written = changes.filter((change) => !aged.includes(change))
+  const routine = changes.filter(({ type, key, object }) =>
+    (type === 'DELETED' && splitKey(key).resource === resources.events)
+    || (type === 'MODIFIED' && object.metadata.annotations?.[fencedPodAnnotation] !== undefined));
+  const written = changes.filter((change) => !routine.includes(change))
     .map(({ type, key, revision }) =>
       `${type} ${splitKey(key).resource} ${splitKey(key).name} at ${revision}`);
-  return { entries: history.applied() - index - new Set(aged.map(({ revision }) => revision)).size, written };
+  return { entries: history.applied() - index - new Set(routine.map(({ revision }) => revision)).size, written };
 }
 
 export function checkAnswered({ machines, heap, report }: World): void {
@@ -179,6 +185,11 @@ export function viewOf({ machines, checker: { history, containers } }: World): C
       };
     }),
   };
+}
+
+function viewWithTolerations(world: World): ConvergenceView {
+  const view = viewOf(world);
+  return { ...view, tolerating: toleratingPods(view.history.state, view.lost) };
 }
 
 /** The digest of the committed state, for comparing runs. */

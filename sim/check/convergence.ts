@@ -26,6 +26,7 @@ import { sharedAddress } from './pod-network.ts';
 import { misrouted } from './ports.ts';
 import { misreported } from './reports.ts';
 import { unsettledSet } from './sets.ts';
+import { fenceLeaseKey } from '../../cluster/objects/fencing.ts';
 
 export interface Unsettled { readonly oracle: OracleName; readonly what: string }
 
@@ -46,6 +47,8 @@ export interface ConvergenceView {
   readonly machines: readonly MachineView[];
   /** Machines that are gone for good, by name, and must be taken for lost. */
   readonly lost: readonly string[];
+  /** Uids of pods on those machines that need not have been evicted yet. They count as stranded. */
+  readonly tolerating?: ReadonlySet<string>;
   readonly history: History;
   readonly containers: ContainersOracle;
 }
@@ -130,8 +133,10 @@ function namespaces(view: ConvergenceView, state: State): string | null {
 
 /** Its next version waits until every pod of the last one has ended: one that is stranded never says so. */
 function isHeldUp(view: ConvergenceView, state: State, { metadata, spec }: Deployment): boolean {
-  return spec.strategy?.type === 'Recreate' && list<Pod>(state, resources.pods, metadata.namespace ?? '')
-    .some((pod) => isStranded(view, pod) && matchesSelector(spec.selector, pod.metadata.labels));
+  const blocks = (pod: Pod): boolean =>
+    spec.strategy?.type === 'Recreate' ? isStranded(view, pod) : view.tolerating?.has(pod.metadata.uid) === true;
+  return view.lost.length > 0 && list<Pod>(state, resources.pods, metadata.namespace ?? '')
+    .some((pod) => blocks(pod) && matchesSelector(spec.selector, pod.metadata.labels));
 }
 
 function workloads(view: ConvergenceView, state: State): string | null {
@@ -186,7 +191,8 @@ function isThere(state: State, uid: string): boolean {
 }
 
 /** On its way out, on a machine that is gone: nobody can say that it has ended, so it stays as it is. */
-function isStranded({ lost }: Pick<ConvergenceView, 'lost'>, { metadata, spec }: Pod): boolean {
+function isStranded({ lost, tolerating }: ConvergenceView, { metadata, spec }: Pod): boolean {
+  if (tolerating?.has(metadata.uid) === true) return true;
   return metadata.deletionTimestamp !== undefined && lost.includes(spec.nodeName ?? '');
 }
 
@@ -240,6 +246,9 @@ function pods(view: ConvergenceView, state: State): string | null {
   for (const pod of list<Pod>(state, resources.pods)) {
     const { name, deletionTimestamp } = pod.metadata;
     const { phase = 'Pending', conditions = [] } = pod.status ?? {};
+    if (view.lost.includes(pod.spec.nodeName ?? '') && get(state, fenceLeaseKey(pod.metadata.uid)) !== null) {
+      return `fenced pod ${name} has not failed over from ${pod.spec.nodeName}`;
+    }
     if (isStranded(view, pod)) continue;
     // A daemon is never evicted for an outage.
     if (view.lost.includes(pod.spec.nodeName ?? '') && controllerOf(pod)?.kind === 'DaemonSet') continue;

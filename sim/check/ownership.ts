@@ -20,6 +20,7 @@ import type { Report } from './oracle.ts';
 import { isOver } from './phases.ts';
 import { makesRoom } from './preemption.ts';
 import { versionsSince } from './seen.ts';
+import { fencedPodAnnotation, fenceLeaseKey } from '../../cluster/objects/fencing.ts';
 
 export interface OwnershipOracle {
   /** What a command of the leader's actors did; `state` is that after it. */
@@ -66,6 +67,12 @@ export function createOwnershipOracle(
     if (resource === storage.volumes) {
       const { spec, status } = before as PersistentVolume;
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
+    }
+    if (resource === resources.leases) {
+      const podName = before.metadata.annotations?.[fencedPodAnnotation];
+      const pod = get<Pod>(state, `${resources.pods}/${podName}` as ObjectKey);
+      const isInUse = pod !== null && !isOver(pod) && fenceLeaseKey(pod.metadata.uid) === key;
+      return podName === undefined || isInUse ? null : 'its fenced pod is over';
     }
     if (resource !== resources.pods) return null;
     if (makesRoom(object as Pod)) return 'it makes room';
