@@ -15,6 +15,8 @@ export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 
 /** A test keeps the version equal to that of package.json. */
 export const thisRelease: Release = { version: '0.2.0', minLevel: 1, maxLevel: featureLevels.podResize };
 
+export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
+
 /** Why a peer that supports `range` can't be in a cluster at `level`, or null if it can. */
 export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number): string | null {
   if (level > maxLevel) {

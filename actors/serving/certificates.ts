@@ -13,6 +13,8 @@ import type { Op } from '../../cluster/state/types.ts';
 import { uuid } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
 import type { SubmitOutcome } from '../services.ts';
+import { earlyBuildNodes } from '../../cluster/state/level.ts';
+import { finishUpgradeHint } from '../../cluster/release.ts';
 
 export interface CertificatesAnswer {
   readonly caBundle: string;
@@ -63,6 +65,11 @@ export function rotateCertificates(core: Core, log: Log, body: Body, respond: (r
   if (publicKey === null && body?.['publicKey'] !== undefined) return respond(badKey);
   if (typeof grace !== 'number' || grace < 0 || grace > graceMax) {
     return respond(failure(400, 'BadRequest', `"graceSeconds" must be a number from 0 to ${graceMax} (a year)`));
+  }
+  const outdated = earlyBuildNodes(core.state).join(', ');
+  if (outdated !== '') {
+    const message = `release 0.1.0 on ${outdated} would keep trusting the old CA; ${finishUpgradeHint}`;
+    return respond(failure(409, 'Conflict', message));
   }
   const nowWallMs = core.ports.clock.wallMs();
   const ops = beginRotation(core.state, { draw: () => uuid(core.random), nowWallMs, endsAtMs: nowWallMs + grace * 1000 });

@@ -23,16 +23,16 @@ export function releaseOfNode(node: Node | null): ReportedRelease | null {
 const upgradedFromKey = 'shoal.dev/upgraded-from';
 
 /**
- * Two builds call themselves 0.1.0. The early one (commit 041e98e) has no volumes, probes or CA rotation, and sets
- * no runtime label. Labels survive a rollback, so an upgrade from that build leaves an annotation.
+ * Whether the node runs the early build of 0.1.0 (commit 041e98e), or came from it and may be rolled back to it.
+ * That build has no volumes, probes or CA rotation, and unlike the later one it sets no runtime label.
  */
-export function runsEarlyBuild(node: Node): boolean {
+export function isFromEarlyBuild(node: Node): boolean {
   const { labels, annotations } = node.metadata;
-  const wasEarly = labels?.['shoal.dev/runtime'] === undefined || annotations?.[upgradedFromKey] !== undefined;
-  return wasEarly && releaseOfNode(node) === firstRelease;
+  if (annotations?.[upgradedFromKey] !== undefined) return true;
+  return labels?.['shoal.dev/runtime'] === undefined && releaseOfNode(node) === firstRelease;
 }
 
 /** What a peer adds to the Node that it finds when it starts. */
 export function upgradeAnnotations(stored: Node): Readonly<Record<string, string>> {
-  return runsEarlyBuild(stored) ? { [upgradedFromKey]: '041e98e' } : {};
+  return isFromEarlyBuild(stored) ? { [upgradedFromKey]: '041e98e' } : {};
 }

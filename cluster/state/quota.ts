@@ -17,6 +17,7 @@ import { nameOf } from './refusals.ts';
 import { list } from './query.ts';
 import type { State } from './state.ts';
 import type { Refusal } from './types.ts';
+import { levelOf } from './level.ts';
 
 /** The quotas of a namespace, by name. */
 export const quotasIn = (state: State, namespace: string): readonly ResourceQuota[] =>
@@ -42,7 +43,7 @@ export function chargesFor(
       const ledger = ledgers.get(place) ?? opened(current(place));
       if (ledger === null) continue;
       ledgers.set(place, ledger);
-      const why = chargeAgain(ledger, { resource, before, now });
+      const why = chargeAgain(ledger, { resource, before, now }, levelOf(state));
       if (why !== null) return { reason: 'Forbidden', key, message: `${nameOf(key)} is forbidden: ${why}` };
     }
   }
@@ -53,11 +54,12 @@ export function chargesFor(
 const opened = (quota: KubeObject | null): Ledger | null => quota === null ? null : openLedger(quota);
 
 /** Taken away and made again by one command, it is two objects. */
-function chargeAgain(ledger: Ledger, { resource, before, now }: Moved): string | null {
+function chargeAgain(ledger: Ledger, { resource, before, now }: Moved, level: number): string | null {
   if (before === null || now === null || before.metadata.uid === now.metadata.uid) {
-    return charge(ledger, { resource, before, now });
+    return charge(ledger, { resource, before, now }, level);
   }
-  return charge(ledger, { resource, before, now: null }) ?? charge(ledger, { resource, before: null, now });
+  return charge(ledger, { resource, before, now: null }, level)
+    ?? charge(ledger, { resource, before: null, now }, level);
 }
 
 /** Why a write would be refused now; null: it would not. For dry runs. */

@@ -33,6 +33,8 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { asCharged } from '../../../cluster/objects/quota/resized.ts';
 
 export const quotaController: ControllerDefinition = {
   name: 'resourcequota',
@@ -89,7 +91,8 @@ function usedOf(
     used.set(name, zero);
   }
   for (const resource of [...counting].sort()) {
-    const tally = tallied(resource, list(state, resource, namespace), nowWallMs);
+    const objects = list(state, resource, namespace).map((object) => asCharged(resource, object, levelOf(state)));
+    const tally = tallied(resource, objects, nowWallMs);
     if (tally === null) return null;
     for (const [usage, count] of tally) {
       if (!fits(scopes, usage)) continue;

@@ -25,6 +25,7 @@ import { withServiceAccount } from './serviceaccount.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
 import { checkOverhead, withRuntimeClass } from './runtime-class.ts';
+import { checkVersionSkew } from './version-skew.ts';
 
 export { admission } from '../policy/attributes.ts';
 export type { Admission };
@@ -46,6 +47,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
+  { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 
 const policies: readonly Plugin[] = [

@@ -92,7 +92,7 @@ function isHarmless(rule: Refused, value: unknown): boolean {
   return rule.harmless.includes(value);
 }
 
-function isEmpty(value: unknown): boolean {
+export function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   if (typeof value === 'object' && value !== null) return Object.values(value).every(isEmpty);
   return value === undefined || value === null || value === false || value === 0 || value === '';

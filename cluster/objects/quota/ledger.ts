@@ -18,6 +18,8 @@ import type { Amounts } from './amounts.ts';
 import { unsaid } from './pods.ts';
 import { claims, isCounted, usageOf } from './usage.ts';
 import type { Usage } from './usage.ts';
+import { featureLevels } from '../../release.ts';
+import { asCharged } from './resized.ts';
 
 export interface ResourceQuota extends KubeObject {
   readonly spec?: {
@@ -57,15 +59,15 @@ export interface Moved {
 }
 
 /** Charges it, or says why it can't be: `exceeded quota: …` and the like. */
-export function charge(ledger: Ledger, moved: Moved): string | null {
+export function charge(ledger: Ledger, moved: Moved, level: number = featureLevels.initial): string | null {
   const { hard, used, quota } = ledger, { resource, before, now } = moved;
   const names = sortedNames(hard).filter((name) => isCounted(resource, name));
   if (names.length === 0) return null;
-  const old = before === null ? null : usageOf(resource, before);
-  const next = now === null ? null : usageOf(resource, now);
+  const old = before === null ? null : usageOf(resource, asCharged(resource, before, level));
+  const next = now === null ? null : usageOf(resource, asCharged(resource, now, level));
   const from = old !== null && fits(ledger.scopes, old) ? old : null;
   const to = next !== null && fits(ledger.scopes, next) ? next : null;
-  const judged = to !== null && isJudged(moved, from !== null);
+  const judged = to !== null && isJudged(moved, from !== null, level);
   const { name } = quota.metadata;
   if (judged) {
     const unspoken = before === null && resource === resources.pods ? unsaid(now as Pod, names) : null;
@@ -102,11 +104,13 @@ function add(ledger: Ledger, name: string, amount: Quantity): void {
 }
 
 /** Whether it may be refused: what is there already is not, unless it grows by what is written into it. */
-function isJudged({ resource, before, now }: Moved, counted: boolean): boolean {
+function isJudged({ resource, before, now }: Moved, counted: boolean, level: number): boolean {
   if (before === null || before.metadata.uid !== now?.metadata.uid) return true;
   switch (resource) {
     // What a pod asks for grows by a resize; under other scopes it may come by itself.
-    case resources.pods: return counted;
+    // From level 2 its status counts too, but what a node reports is never refused.
+    case resources.pods:
+      return counted && (level < featureLevels.podResize || !sameContent(at(before, 'spec'), at(now, 'spec')));
     case resources.services: return true;
     // A claim that is enlarged step by step says so in its status, which nobody can refuse.
     case claims: return !sameContent(at(before, 'spec'), at(now, 'spec'));

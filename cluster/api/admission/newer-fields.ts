@@ -1,0 +1,90 @@
+// The fields that older releases would store but ignore.
+
+import { at, fieldsOf, listAt, textAt } from '../../objects/fields.ts';
+import type { KubeObject } from '../../objects/types.ts';
+import { apiAccessPrefix } from '../../objects/volumes.ts';
+import { isEmpty } from '../resources/unsupported.ts';
+import { zoneMs } from '../resources/cron.ts';
+
+/** By path, whether a value that isn't empty has an effect. */
+type Rules = Readonly<Record<string, (value: unknown) => boolean>>;
+
+export interface NewerFields {
+  readonly container: Rules;
+  readonly podSpec: Rules;
+  readonly podAnnotations: readonly string[];
+  /** For other specs, by resource. */
+  readonly specs: Readonly<Record<string, Rules>>;
+}
+
+const always = (...paths: readonly string[]): Rules => Object.fromEntries(paths.map((path) => [path, () => true]));
+const equals = (wanted: string) => (value: unknown): boolean => value === wanted;
+const someItem = (test: (item: unknown) => boolean) => (value: unknown): boolean =>
+  Array.isArray(value) && value.some(test);
+
+/** Admission adds the token volume to nearly every pod. Without it, a pod runs as it did before the upgrade. */
+const hasOwnVolume = someItem((item) => !textAt(item, 'name').startsWith(apiAccessPrefix));
+
+export const sinceEarlyBuild: NewerFields = {
+  container: {
+    ...always('livenessProbe', 'readinessProbe', 'startupProbe', 'lifecycle', 'restartPolicy'),
+    env: someItem((item) => at(item, 'valueFrom.resourceFieldRef') !== undefined),
+  },
+  podSpec: {
+    ...always(
+      'affinity', 'dnsConfig', 'hostAliases', 'hostIPC', 'hostPID', 'hostnameOverride', 'imagePullSecrets',
+      'readinessGates', 'schedulingGates', 'securityContext.sysctls', 'setHostnameAsFQDN', 'subdomain',
+      'topologySpreadConstraints',
+    ),
+    dnsPolicy: (value) => value !== 'ClusterFirst',
+    volumes: hasOwnVolume,
+  },
+  podAnnotations: [],
+  specs: {
+    'core/services': {
+      ...always('externalIPs', 'loadBalancerClass', 'loadBalancerIP', 'loadBalancerSourceRanges', 'trafficDistribution'),
+      externalTrafficPolicy: equals('Local'),
+      internalTrafficPolicy: equals('Local'),
+      sessionAffinity: equals('ClientIP'),
+    },
+  },
+};
+
+const profiles: Rules = {
+  ...always('securityContext.appArmorProfile'),
+  'securityContext.seccompProfile.type': equals('Localhost'),
+};
+
+export const sinceLevel2: NewerFields = {
+  container: { ...profiles, resizePolicy: someItem((item) => textAt(item, 'restartPolicy') === 'RestartContainer') },
+  podSpec: { ...profiles, ...always('overhead', 'runtimeClassName') },
+  podAnnotations: ['shoal.dev/fenced-failover-seconds'],
+  specs: { 'batch/cronjobs': { timeZone: (zone) => zoneMs(String(zone)) === null } },
+};
+
+const templatePaths: ReadonlyMap<string, string> = new Map([
+  ['batch/cronjobs', 'spec.jobTemplate.spec.template'],
+  ...['apps/daemonsets', 'apps/deployments', 'apps/replicasets', 'apps/statefulsets', 'batch/jobs',
+    'core/replicationcontrollers'].map((resource) => [resource, 'spec.template'] as const),
+]);
+
+/** Which of `fields` the object uses. */
+export function fieldsUsed(fields: NewerFields, resource: string, object: KubeObject | null): Set<string> {
+  const templatePath = templatePaths.get(resource);
+  const pod = resource === 'core/pods' ? object : templatePath && at(object, templatePath);
+  const own = matching(fields.specs[resource] ?? {}, at(object, 'spec'));
+  if (!pod) return new Set(own);
+  const containers = ['containers', 'initContainers', 'ephemeralContainers'].flatMap((list) => listAt(pod, `spec.${list}`));
+  return new Set([
+    ...own,
+    ...matching(fields.podSpec, at(pod, 'spec')),
+    ...containers.flatMap((container) => matching(fields.container, container)),
+    ...fields.podAnnotations.filter((name) => name in fieldsOf(at(pod, 'metadata.annotations'))),
+  ]);
+}
+
+function matching(rules: Rules, object: unknown): string[] {
+  return Object.entries(rules)
+    .filter(([path, hasEffect]) => !isEmpty(at(object, path)) && hasEffect(at(object, path)))
+    .map(([path]) => path);
+}
