@@ -18,8 +18,11 @@ import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
-import { benchTraffic, benchUpgrade } from './traffic.ts';
+import { benchTraffic } from './traffic.ts';
 import { trafficClient } from './traffic-load.ts';
+import { benchUpgrade } from './upgrade.ts';
+import { benchRestore } from './restore.ts';
+import { writer } from './write-load.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   disk: benchDisk,
@@ -34,11 +37,12 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
   outages: benchOutages,
+  restore: benchRestore,
   mishaps: benchMishaps,
   scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
 };
 
-const roles: Readonly<Record<string, () => void>> = { load, member, traffic: trafficClient };
+const roles: Readonly<Record<string, () => void>> = { load, member, traffic: trafficClient, writer };
 
 async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long };

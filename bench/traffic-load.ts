@@ -17,10 +17,15 @@ const requestsPerSecond = 100;
 
 /** Runs `trafficClient` on a test host and appends its results to `samples`. Returns a function that stops it. */
 export function startLoad(from: Namespace, targets: readonly Target[], samples: Sample[]): () => void {
+  return startRole(from, 'traffic', targets, samples);
+}
+
+/** The role gets `input` as its last argument, and prints one result per line, both as JSON. */
+export function startRole<T>(from: Namespace, role: string, input: unknown, results: T[]): () => void {
   const main = fileURLToPath(new URL('./main.ts', import.meta.url));
-  const child = from.spawn([process.execPath, main, '--role', 'traffic', JSON.stringify(targets)]);
+  const child = from.spawn([process.execPath, main, '--role', role, JSON.stringify(input)]);
   child.stderr?.pipe(process.stderr);
-  if (child.stdout) createInterface(child.stdout).on('line', (line) => samples.push(JSON.parse(line) as Sample));
+  if (child.stdout) createInterface(child.stdout).on('line', (line) => results.push(JSON.parse(line) as T));
   return () => void child.kill();
 }
 

@@ -2,7 +2,6 @@
 // Needs root and Docker. Hosts 1 and 2 share a LAN, and host 3 is reached through VXLAN.
 // Half of the requests go from outside to host 2's node ports, and half from host 2 to the cluster IPs.
 
-import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../test/e2e/cluster.ts';
 import { patienceMs, printLogs, startHostCluster } from '../test/e2e/host-cluster.ts';
@@ -15,11 +14,9 @@ const apps = [
   { app: 'shop', clusterIP: '10.96.0.20', nodePort: 30001 }, { app: 'payroll', clusterIP: '10.96.0.21', nodePort: 30002 },
 ];
 const lans = [0, 0, 1], steadyMs = 5_000, cutMs = 8_000;
-const web = { name: 'web', image: 'shoal.dev/hello:1' };
+export const web = { name: 'web', image: 'shoal.dev/hello:1' };
 const readinessProbe = { tcpSocket: { port: 8080 }, periodSeconds: 1 };
 const graceful = { containers: [{ ...web, readinessProbe, lifecycle: { preStop: { sleep: { seconds: 3 } } } }] };
-/** The previous release doesn't announce a restart, so a slow one would cost the node its pods. */
-const tolerant = { containers: [web], tolerations: [{ operator: 'Exists', effect: 'NoExecute' }] };
 
 type Phases = Readonly<Record<string, () => Promise<unknown>>>;
 
@@ -42,29 +39,8 @@ export async function benchTraffic(): Promise<void> {
   });
 }
 
-/** SHOAL_PREVIOUS names a checkout of a release without the pod network, with its dependencies installed. */
-export async function benchUpgrade(): Promise<void> {
-  const previous = process.env['SHOAL_PREVIOUS'];
-  if (previous === undefined) throw new Error('set SHOAL_PREVIOUS to a checkout of the release to upgrade from');
-  const shoal = [process.execPath, join(resolve(previous), 'runtime/cli/shoal.ts')];
-  const cluster = await startHostCluster({ lans, shoal, inMemory: true });
-  const showPods = async (): Promise<void> => {
-    console.log(await cluster.peer(1).kubectl('get', 'pods', '-o', 'wide'));
-    await sleep(steadyMs);
-  };
-  await measure('Upgrade to the pod network, 200 requests a second', cluster, tolerant, {
-    'previous release': showPods,
-    'upgrade of host 2': () => restart(cluster.peer(2), 'SIGTERM'),
-    'upgrade of host 3': () => restart(cluster.peer(3), 'SIGTERM'),
-    'upgrade of host 1': () => restart(cluster.peer(1), 'SIGTERM'),
-    'pods still on Docker\'s bridge': showPods,
-    'rollout restart, no preStop': () => rollOut(cluster),
-    'pods on the pod network': showPods,
-  });
-}
-
 /** Closes the cluster. */
-async function measure(title: string, cluster: HostCluster, podSpec: object, phases: Phases): Promise<void> {
+export async function measure(title: string, cluster: HostCluster, podSpec: object, phases: Phases): Promise<void> {
   const samples: Sample[] = [], stops: (() => void)[] = [];
   const spans: { name: string; fromMs: number; untilMs: number }[] = [];
   try {
@@ -119,7 +95,7 @@ function settled(cluster: HostCluster): Promise<unknown> {
   return cluster.readyPods('app', apps.length * 3);
 }
 
-async function rollOut(cluster: HostCluster): Promise<void> {
+export async function rollOut(cluster: HostCluster): Promise<void> {
   await cluster.peer(1).kubectl('rollout', 'restart', 'deployment');
   for (const { app } of apps) await cluster.peer(1).kubectl('rollout', 'status', `deployment/${app}`);
   await settled(cluster);

@@ -50,6 +50,7 @@ import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
 import { thisRelease } from '../cluster/release.ts';
 import { releaseInfo } from '../cluster/objects/node-release.ts';
+import type { Family } from '../cluster/metrics.ts';
 
 export interface RunningPeer {
   readonly peer: Peer;
@@ -63,7 +64,8 @@ export interface RunningPeer {
 
 /** Starts the peer that lives in `dir`. Rejects with a clear error where it can't. */
 export async function startPeer(dir: string, given: Settings,
-  log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
+  log: (line: string) => void, hostProblem = (): string | null => null,
+  metrics = (): readonly Family[] => []): Promise<RunningPeer> {
   countBuffersWithHeap();
   const warn = atLevel(log, 'warn');
   const schedulingPolicy = await loadSchedulingPolicy(given.schedulerPolicy);
@@ -132,7 +134,7 @@ export async function startPeer(dir: string, given: Settings,
       writeSettings(dir, { ...settings, join: null, membership });
     }
   };
-  const peer: Peer = createPeer(ports, { ...config, schedulingPolicy }, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }

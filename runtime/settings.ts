@@ -51,6 +51,8 @@ export interface Settings extends LogSettings {
   readonly membership: Membership;
   /** Where the keys are that its data is encrypted with; null: in its own directory. */
   readonly encryptionKeyFile: string | null;
+  /** Absent: this peer takes no scheduled backups. */
+  readonly backup?: BackupSettings | undefined;
   /** Null: no audit log is kept. */
   readonly audit: AuditSettings | null;
   /** The name of a built-in scheduling policy, or the absolute path of a file. */
@@ -113,4 +115,11 @@ export interface AuditSettings {
   readonly maxSizeMB: number;
   /** 0: all. */
   readonly maxBackups: number;
+}
+
+export interface BackupSettings {
+  readonly dir: string;
+  readonly keyFile: string;
+  readonly intervalMs: number;
+  readonly keep: number;
 }

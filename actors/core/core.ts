@@ -18,6 +18,7 @@ import type { Runs } from './runs.ts';
 import { assert } from '../../cluster/assert.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
+import type { Family } from '../../cluster/metrics.ts';
 
 export interface PeerConfig {
   readonly name: NodeName;
@@ -46,6 +47,8 @@ export interface PeerConfig {
   readonly loop?: () => { readonly longestMs: number; readonly p99Ms: number };
   /** What the process uses that the peer is; not there in a simulation. */
   readonly process?: () => ProcessFigures;
+  /** Further metrics of the program that hosts the peer. */
+  readonly metrics?: () => readonly Family[];
   /** Which requests are written down; null, or none: none are. */
   readonly audit?: AuditPolicy | null;
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */

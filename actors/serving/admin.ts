@@ -14,6 +14,7 @@ import { describeCertificates, renewCertificate, rotateCertificates } from './ce
 import { rotateTokenKeys } from './rotation.ts';
 import type { PeerStatus } from '../replication/status.ts';
 import { setUpgradeMode } from './upgrade.ts';
+import { backupResponse } from './backup.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;
@@ -92,6 +93,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       rotateCertificates(core, hooks, objectIn(request.body), respond);
     } else if (request.path === '/shoal/v1/upgrade' && request.method === 'POST') {
       setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
+    } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
+      hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
     } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));
     return true;
   };

@@ -15,6 +15,8 @@ import type { LeaderFigures } from '../leader/leader.ts';
 import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
 import type { Core, ProcessFigures } from '../core/core.ts';
 import type { PeerStatus } from '../replication/status.ts';
+import { levelOf } from '../../cluster/state/level.ts';
+import { releaseOf } from '../core/core.ts';
 
 export interface MetricsSources {
   readonly status: () => PeerStatus;
@@ -29,6 +31,9 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
   return metricsText([
     buildInfo, ...requests(), ...ofState(core), ...ofAuthority(core), ...ofLeader(leader), ...ofKubelet(core, kubelet),
     ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
+    single('shoal_feature_level', 'gauge', "The cluster's feature level.", levelOf(core.state)),
+    single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
+    ...core.config.metrics?.() ?? [],
   ]);
 }
 

@@ -2,8 +2,10 @@
 // kubeconfig that Shoal wrote.
 
 import { existsSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { delimiter, join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { defaultDir } from '../settings.ts';
 import { readYamlFile } from '../yaml-file.ts';
 
@@ -30,6 +32,8 @@ export interface Client {
   send(method: string, path: string, body?: unknown): Promise<Answer>;
   /** The decoded answer; a Status of failure rejects with its message. */
   json<T>(method: string, path: string, body?: unknown): Promise<T>;
+  /** The body of a GET as it arrives. Fails like `json`. */
+  stream(path: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
 const timeoutMs = 30_000;
@@ -76,6 +80,10 @@ export function openClient(flags: ClientFlags): Client {
   const isPinned = flags.context !== undefined || flags.server !== undefined;
   let servers = new Set([server, ...isPinned ? [] : others.map((other) => other.server)]);
   async function send(method: string, path: string, body?: unknown): Promise<Answer> {
+    const response = await open(method, path, body), warning = String(response.headers['warning'] ?? '');
+    return { status: response.statusCode ?? 0, body: await readText(response), warning };
+  }
+  async function open(method: string, path: string, body?: unknown): Promise<IncomingMessage> {
     const failures: string[] = [];
     for (const candidate of servers) {
       try {
@@ -94,12 +102,13 @@ export function openClient(flags: ClientFlags): Client {
     contexts: [wanted, ...others.map(({ name }) => name)],
     async json<T>(method: string, path: string, body?: unknown): Promise<T> {
       const { status, body: text } = await send(method, path, body);
-      const value = JSON.parse(text) as T & { message?: string };
-      if (status === 401) {
-        throw new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
-      }
-      if (status >= 400) throw new Error(value.message ?? `HTTP ${status}`);
-      return value;
+      if (status >= 400) throw errorOf(status, text);
+      return JSON.parse(text) as T;
+    },
+    async stream(path) {
+      const response = await open('GET', path);
+      if (response.statusCode !== 200) throw errorOf(response.statusCode ?? 0, await readText(response));
+      return response;
     },
   };
 }
@@ -107,23 +116,21 @@ export function openClient(flags: ClientFlags): Client {
 /** A client of the peer in `dir` that never fails over to another member. */
 export const openLocalClient = (dir: string): Client => openClient({ dir, server: openClient({ dir }).server });
 
+function errorOf(status: number, body: string): Error {
+  if (status === 401) {
+    return new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
+  }
+  return new Error((JSON.parse(body) as { message?: string }).message ?? `HTTP ${status}`);
+}
+
 function exchange(
   url: URL, method: string, tls: { ca: Buffer; cert: Buffer; key: Buffer }, body: unknown, connectMs: number,
-): Promise<Answer> {
+): Promise<IncomingMessage> {
   return new Promise((done, fail) => {
     const text = body === undefined ? null : JSON.stringify(body);
     const patch = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const headers = { accept: 'application/json', ...text === null ? {} : { 'content-type': patch } };
-    const outgoing = request(url, { method, ...tls, headers, timeout: timeoutMs, agent: false },
-      (response) => {
-      const parts: Buffer[] = [];
-      response.on('data', (part: Buffer) => parts.push(part));
-      response.on('end', () => done({
-        status: response.statusCode ?? 0, body: Buffer.concat(parts).toString(),
-        warning: String(response.headers['warning'] ?? ''),
-      }));
-      response.on('error', fail);
-    });
+    const outgoing = request(url, { method, ...tls, headers, timeout: timeoutMs, agent: false }, done);
     let isConnected = false;
     const giveUp = (): void => void outgoing.destroy(new Error('timed out'));
     const timer = setTimeout(giveUp, connectMs).unref();

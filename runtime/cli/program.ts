@@ -25,6 +25,7 @@ import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
 import { evictionHard, systemReserved } from './resource-flags.ts';
 import { addUpgrade } from './upgrade.ts';
+import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
 
 const program = new Command('shoal')
   .description('Kubernetes without a master: every machine runs the same peer')
@@ -77,7 +78,7 @@ function peerFlags(command: Command): Command {
     .option('--audit-log-maxsize <MB>', 'rotate the audit log at this size (default: 100)',
       number)
     .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
-  return addNetworkFlags(common);
+  return addBackupFlags(addNetworkFlags(common));
 }
 
 function endpointOption(): Option {
@@ -161,6 +162,7 @@ program.command('dev').description('run a development cluster of several peers o
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 
+addBackupCommands(program, clientFlags, peerFlags);
 addUpgrade(program, clientFlags);
 
 clientFlags(addRehearse(program));

@@ -28,8 +28,11 @@ import { refuseApiPort, wasGivenUp } from './join-checks.ts';
 import { chooseAddress, watchAddress } from './node-address.ts';
 import { runningPeer } from './pid.ts';
 import { removePods } from './remove-pods.ts';
+import { backupSettings } from './backup-flags.ts';
+import type { BackupFlags } from './backup-flags.ts';
+import type { Schedule } from '../backup/schedule.ts';
 
-export interface StartFlags extends LogSettings, NetworkFlags {
+export interface StartFlags extends BackupFlags, LogSettings, NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -120,6 +123,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     join: through ?? known.join,
     membership: known.membership,
     schedulerPolicy: policySetting(flags.schedulerPolicy) ?? known.schedulerPolicy,
+    backup: await backupSettings(flags, known.backup),
     audit: auditOf(flags, known.audit),
   };
   if (known.membership === 'member' && settings.name !== known.name) {
@@ -174,15 +178,20 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
       + 'choose another with --node-ip');
   }
   const address = watchAddress(settings);
-  const running = await startPeer(flags.dir, settings, log, address.problem);
+  let backups: Schedule | undefined;
+  const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     // An engine that is down has been reported already.
     reportAbandoned(withApiVersion(new Dockerode()), running.id, atLevel(log, 'warn')).catch(() => undefined);
   }
   log(`peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
-  const unserved = running.serving.then(() => {
+  const unserved = running.serving.then(async () => {
     if (process.connected) process.send?.({ type: 'serving' });
+    if (settings.backup !== undefined) {
+      const { startBackups } = await import('./backup.ts');
+      backups = startBackups(settings.backup, { dir: flags.dir, name: settings.name, id: running.id }, log);
+    }
     return forever;
   }, (error: unknown) => `the API can't be served: ${
     error instanceof Error ? error.message : String(error)}`);

@@ -41,6 +41,8 @@ export interface HostClusterOptions extends HostsOptions {
   readonly flags?: readonly string[];
   /** The command to found the cluster with, such as that of an older release. */
   readonly shoal?: readonly string[];
+  /** Starts the first peer in place of `shoal start`, before the others join. */
+  found?(first: HostPeer, others: readonly HostPeer[]): Promise<void>;
 }
 
 /** Generous, because three engines and three peers may share one busy core. */
@@ -68,7 +70,7 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
   try {
     const first = peer(1);
     const images = options.docker === false ? [] : peers.map(({ docker }) => makeBusybox(docker));
-    await Promise.all([...images, first.start([...shoal, 'start', ...flags])]);
+    await Promise.all([...images, options.found?.(first, peers.slice(1)) ?? first.start([...shoal, 'start', ...flags])]);
     const token = await first.ok([...shoal, 'token', 'create', '--kubeconfig', first.kubeconfig]);
     const joining = [...shoal, 'join', `${first.ip}:7443`, '--token', token, ...flags];
     await Promise.all(peers.slice(1).map((each) => each.start(joining)));

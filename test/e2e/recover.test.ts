@@ -1,11 +1,17 @@
 // `shoal recover` by the command line: two of three machines are gone for good, the third goes on, and a new
-// one takes the place of one that was lost.
+// one takes the place of one that was lost. Then `shoal backup` and `shoal restore`.
 
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clusterTests, figure, shoalCommand, until } from './cluster.ts';
 import type { TestPeer } from './cluster.ts';
 import { configMap, paths } from './workloads.ts';
+import { clientOf, readCredentials } from './client.ts';
+import { readSettings } from '../../runtime/settings.ts';
+import { createKeyFile } from '../../runtime/backup/key.ts';
+import { removePods } from '../../runtime/cli/remove-pods.ts';
 
 const on = clusterTests(test, { peers: 3, runtime: 'process' });
 let last: TestPeer;
@@ -26,6 +32,8 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
   await Promise.all(cluster.peers.filter((peer) => peer !== last).map((peer) => peer.kill()));
   await until('it is alone', async () => (await last.status())?.leader === null, 10_000);
   const { kubeconfig } = last;
+  await shoalCommand('backup', 'keygen', join(cluster.dir, 'key'));
+  assert.is((await last.api.send('GET', '/shoal/v1/backup')).status, 503);
   const unsure = await shoalCommand('recover', '--kubeconfig', kubeconfig);
   assert.is(unsure.code, 2);
   assert.match(unsure.stderr, /nothing was changed: pass --yes/);
@@ -50,6 +58,38 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
 on('a new peer joins it', async (cluster) => {
   const fourth = await cluster.join(last);
   assert.is((await fourth.api.send('GET', `${paths.configMaps}/after`)).status, 200);
+});
+
+on('a backup starts a separate cluster, which takes backups on a schedule', async (cluster) => {
+  const [file, key, otherKey, scheduled] = ['backup', 'key', 'other-key', 'scheduled'].map((name) => join(cluster.dir, name));
+  assert.match((await last.kubectl('get', '--raw', '/shoal/v1/backup', '--as', 'somebody')).stderr, 'Forbidden');
+  const saved = await shoalCommand('backup', file, '--key-file', key, '--kubeconfig', last.kubeconfig);
+  assert.match(saved.stdout, 'contents of volumes are not included', saved.stderr);
+
+  // One of the lost machines is set up again, under its old name and address.
+  const fresh = cluster.peers.find((peer) => peer.pid() === 0), oldId = fresh.id();
+  const { apiPort } = readSettings(fresh.dir), old = readCredentials(last.kubeconfig);
+  const restore = (keyFile) => shoalCommand('restore', file, '--key-file', keyFile, '--no-start', '--dir', fresh.dir,
+    '--name', fresh.name, '--node-ip', fresh.hostIP, '--listen', fresh.listen, '--api-host', fresh.hostIP,
+    '--api-port', String(apiPort), '--runtime', 'process', '--backup-dir', scheduled, '--backup-key-file', key);
+  assert.match((await restore(key)).stderr, 'already holds a peer');
+  await removePods(fresh.dir, () => undefined);
+  rmSync(fresh.dir, { recursive: true });
+  await createKeyFile(otherKey);
+  assert.match((await restore(otherKey)).stderr, 'wrong key');
+  assert.not.ok(existsSync(fresh.dir));
+  assert.is((await restore(key)).stderr, '');
+  await fresh.start();
+
+  await until('a scheduled backup', async () =>
+    /^shoal_backup_last_success_timestamp_seconds [1-9]/m.test((await fresh.kubectl('get', '--raw', '/metrics')).stdout), 60_000);
+  const verified = await shoalCommand('backup', 'verify', join(scheduled, readdirSync(scheduled)[0]), '--key-file', key);
+  assert.match(verified.stdout, /is intact: \d+ objects at revision 1\d{9},/);
+  assert.is((await fresh.kubectl('get', 'configmap', 'before', 'after')).code, 0);
+  assert.is.not(fresh.id(), oldId);
+  const { server, ca } = readCredentials(fresh.kubeconfig), stranger = clientOf(server, { ...old, ca });
+  assert.is((await stranger.send('GET', paths.configMaps)).status, 401);
+  stranger.close();
 });
 
 test.run();

@@ -1,0 +1,108 @@
+// Backs up three hosts under write load, destroys them, and restores on three others in another network: a web
+// Deployment, and a StatefulSet whose volume is saved as docs/backup.md describes. Needs root and Docker.
+
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { assert } from '../cluster/assert.ts';
+import { busybox } from '../test/docker.ts';
+import { until } from '../test/e2e/cluster.ts';
+import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';
+import type { HostCluster } from '../test/e2e/host-cluster.ts';
+import { count } from './figures.ts';
+import { web } from './traffic.ts';
+import { longestPauseMs, lostWrites, startWrites } from './write-load.ts';
+import type { Ack } from './write-load.ts';
+
+interface Files { readonly key: string; readonly backup: string; readonly volumes: string }
+
+const note = 'written before the backup';
+const webPort = 30_001, notesPort = 30_002, podCount = 3;
+const writesBefore = 500, bulkObjects = 200, bulkBytes = 100_000;
+
+export async function benchRestore(): Promise<void> {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-restore-'));
+  const files = { key: join(dir, 'key'), backup: join(dir, 'backup'), volumes: join(dir, 'volumes.tar') };
+  try {
+    const acks = await withCluster(await startHostCluster({ lans: [0, 0, 0], inMemory: true }), (old) => backUp(old, files));
+    let startMs = 0;
+    const restored = await startHostCluster({
+      lans: [1, 1, 1], inMemory: true,
+      async found(first, [second]) {
+        assert(second !== undefined, 'a second host');
+        startMs = performance.now();
+        mkdirSync(dirname(second.kubeconfig), { mode: 0o700 });
+        await second.ok(['tar', '-C', dirname(second.kubeconfig), '--numeric-owner', '-xpf', files.volumes]);
+        await first.start([...shoalCommand, 'restore', files.backup, '--key-file', files.key]);
+        console.log(first.log());
+      },
+    });
+    await withCluster(restored, async ({ readyPods, router, peer }) => {
+      await readyPods('app', podCount);
+      for (const [path, expected] of [[`${webPort}/`, 'Hello from web'], [`${notesPort}/note`, note]] as const) {
+        const get = ['busybox', 'timeout', '2', 'busybox', 'wget', '-qO-', `http://${peer(3).ip}:${path}`];
+        await until(expected, async () => (await router.ok(get)).includes(expected), patienceMs);
+      }
+      console.log(`Both applications answer ${count(performance.now() - startMs)} ms after the restore began.`);
+      assert(await lostWrites(peer(3), acks) === 0, 'acknowledged writes are missing');
+      console.log(`All ${count(acks.length)} writes that were acknowledged before the backup are there.`);
+    });
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+}
+
+/** Returns the writes that were acknowledged before the backup began. */
+async function backUp(cluster: HostCluster, files: Files): Promise<readonly Ack[]> {
+  const peer = cluster.peer(2), acks: Ack[] = [];
+  await peer.apply(...manifests(peer.name));
+  startWrites(cluster, acks);
+  await cluster.readyPods('app', podCount);
+  await peer.kubectl('exec', 'notes-0', '--', '/bin/busybox', 'sh', '-c', `echo ${note} >/data/note`);
+  await peer.ok([...shoalCommand, 'backup', 'keygen', files.key]);
+  await until('enough writes', () => acks.length >= writesBefore, patienceMs);
+  const before = [...acks], startMs = performance.now();
+  console.log(await peer.ok([...shoalCommand, 'backup', files.backup, '--key-file', files.key, '--kubeconfig', peer.kubeconfig]));
+  console.log(`The backup took ${count(performance.now() - startMs)} ms. Meanwhile ${acks.length - before.length} writes `
+    + `went through, at most ${longestPauseMs(acks, before.length)} ms apart (before: ${longestPauseMs(before, 0)} ms).`);
+  await peer.ok(['tar', '-C', dirname(peer.kubeconfig), '--numeric-owner', '-cf', files.volumes, 'volumes']);
+  return before;
+}
+
+async function withCluster<T>(cluster: HostCluster, work: (cluster: HostCluster) => Promise<T>): Promise<T> {
+  try {
+    return await work(cluster);
+  } catch (error) {
+    printLogs(cluster.peers);
+    throw error;
+  } finally {
+    await cluster.close();
+  }
+}
+
+function manifests(volumeNode: string): object[] {
+  const server = {
+    name: 'notes', image: busybox, command: ['/bin/busybox', 'httpd', '-f', '-p', '8080', '-h', '/data'],
+    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+  };
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+  return [
+    ...application('Deployment', 'web', webPort, { containers: [web] }, { replicas: 2 }),
+    ...application('StatefulSet', 'notes', notesPort,
+      { containers: [server], nodeSelector: { 'kubernetes.io/hostname': volumeNode } },
+      { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] }),
+    ...Array.from({ length: bulkObjects }, (_, n) => ({
+      apiVersion: 'v1', kind: 'Secret', metadata: { name: `bulk-${n}` },
+      data: { bytes: randomBytes(bulkBytes * 3 / 4).toString('base64') },
+    })),
+  ];
+}
+
+function application(kind: string, name: string, nodePort: number, podSpec: object, spec: object): object[] {
+  const metadata = { name }, labels = { app: name }, template = { metadata: { labels }, spec: podSpec };
+  return [
+    { apiVersion: 'apps/v1', kind, metadata, spec: { ...spec, selector: { matchLabels: labels }, template } },
+    { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', selector: labels, ports: [{ port: 8080, nodePort }] } },
+  ];
+}

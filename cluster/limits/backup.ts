@@ -1,0 +1,18 @@
+// Bounds and defaults of backups.
+
+export const backupLimits = {
+  intervalMsDefault: 6 * 3_600_000,
+  /** A week at the default interval. */
+  keepDefault: 28,
+  /** How often the schedule is checked, and so how soon a failed backup is retried. */
+  checkMs: 30_000,
+  /** Anything shorter could be guessed by whoever gets hold of a backup. */
+  keyBytesMin: 16,
+  /** Anything longer is some other file, named by mistake. */
+  keyFileBytesMax: 4_096,
+  /**
+   * Added to the revision at a restore. It exceeds what the old cluster wrote after the backup (a week at 1,600
+   * writes a second), so no resourceVersion is used twice and clients that kept one must list again.
+   */
+  revisionBump: 1_000_000_000,
+} as const;

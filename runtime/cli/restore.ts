@@ -1,0 +1,85 @@
+// `shoal restore`: creates the first peer of a new cluster from a backup. Every check comes before the first write.
+
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { peerIdFromPrivateKey } from '@libp2p/peer-id';
+import { index, peerId } from '../../cluster/ids.ts';
+import { networkConfigKey, networkConfigObject, parseNetworkConfig } from '../../cluster/objects/network-config.ts';
+import { keyOf, newborn } from '../../cluster/objects/objects.ts';
+import { get } from '../../cluster/state/query.ts';
+import { encodeState } from '../../cluster/state/snapshot.ts';
+import type { State } from '../../cluster/state/state.ts';
+import { authorityObject, keepAuthority, tokenKeysObject } from '../authority.ts';
+import { readBackup } from '../backup/file.ts';
+import { readKeyFile } from '../backup/key.ts';
+import { restoredState } from '../backup/restored-state.ts';
+import { createAuthority } from '../http/certificates.ts';
+import { initialNetworkConfig } from '../network-settings.ts';
+import { openDisk } from '../ports/disk.ts';
+import { loadIdentity } from '../ports/libp2p/identity.ts';
+import { writeSettings } from '../settings.ts';
+import type { Settings } from '../settings.ts';
+import { describeBackup, localVolumes } from './backup.ts';
+import type { KeyFlags } from './backup.ts';
+import { merged, start } from './start.ts';
+import type { StartFlags } from './start.ts';
+
+export interface RestoreFlags extends StartFlags, KeyFlags {
+  readonly start: boolean;
+  readonly allowEmptyVolumes?: boolean;
+}
+
+export async function restore(file: string, given: RestoreFlags): Promise<void> {
+  const flags = { ...given, dir: resolve(given.dir) };
+  await prepare(file, flags);
+  console.log(`Restored into ${flags.dir} as a new cluster. Old kubeconfigs and tokens don't work with it.\n`
+    + `${flags.start ? 'Add' : 'Run it with `shoal start` or `shoal install`, then add'} machines with `
+    + '`shoal token create` and `shoal join`.');
+  if (flags.start) await start(flags);
+}
+
+async function prepare(file: string, flags: RestoreFlags): Promise<void> {
+  const { dir } = flags;
+  // First, so that nobody is told to erase a peer for the sake of a backup that turns out to be useless.
+  const backup = await readBackup(file, await readKeyFile(flags.keyFile));
+  console.log(describeBackup(file, backup));
+  if (['identity.key', 'log', 'settings.json'].some((name) => existsSync(join(dir, name)))) {
+    throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
+  }
+  const network = parseNetworkConfig(get(backup.state, networkConfigKey));
+  const settings = await merged({
+    ...network && { clusterCidr: network.clusterCIDR, podNetwork: network.backend, loadBalancer: network.loadBalancer },
+    ...flags,
+  }, null);
+  const missing = localVolumes(backup.state)
+    .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));
+  if (missing.length > 0 && flags.allowEmptyVolumes !== true) {
+    throw new Error(`${missing.map(({ claim }) => claim).join(', ')} would start empty; `
+      + `copy the data into ${join(dir, 'volumes')} first, or pass --allow-empty-volumes`);
+  }
+
+  const authority = await createAuthority(settings.name);
+  const fresh = [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))]
+    .map(({ resource, object }) =>
+      ({ key: keyOf(resource, object), object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }) }));
+  const state = restoredState(backup.state, fresh);
+  // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
+  writeSettings(dir, { ...settings, membership: 'member' });
+  await writeLog(dir, settings, state);
+  keepAuthority(dir, authority);
+}
+
+/** The peer records its addresses itself when it starts. */
+async function writeLog(dir: string, { name, encryptionKeyFile: keyFile }: Settings, state: State): Promise<void> {
+  const id = peerId(peerIdFromPrivateKey(await loadIdentity(dir)).toString());
+  const meta = { index: index(state.revision), term: state.term, members: [{ id, name, addresses: [], voter: true }] };
+  const written = Promise.withResolvers<void>();
+  const disk = await openDisk(dir, (event) => {
+    if (event.type !== 'disk-failed') return written.resolve();
+    written.reject(new Error(`${event.message}; run \`shoal reset --dir ${dir}\` before you try again`));
+  }, keyFile === null ? {} : { keyFile });
+  const snapshot = { meta, data: encodeState(state) };
+  disk.port.write({ token: 1, hard: { term: state.term, vote: null }, entries: [], snapshot });
+  await written.promise.finally(() => disk.close());
+}
