@@ -1,4 +1,4 @@
-// The flags of `shoal install`, `uninstall` and `doctor`, and `--config`, which `start` and `join` have too.
+// The flags of `shoal install`, `uninstall` and `doctor`, and `--config`, which `start`, `join` and `restore` have too.
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -45,7 +45,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     await (await import('./doctor.ts')).doctor(member, doctor.opts());
   });
 
-  const foreground = program.commands.filter((command) => ['start', 'join'].includes(command.name()));
+  const foreground = program.commands.filter((command) => ['start', 'join', 'restore'].includes(command.name()));
   for (const command of [...foreground, install, doctor]) {
     command.option('-c, --config <file>', 'read flags from this YAML file; the command line wins')
       .hook('preAction', () => applyFile(command, command.getOptionValue('config'), peerOptions));

@@ -105,6 +105,7 @@ peerFlags(program.command('join').description('run a new peer that joins a clust
   .action(async (address: string, flags: StartFlags & { token: string }) =>
     (await import('./start.ts')).join(address, flags));
 
+addBackupCommands(program, clientFlags, peerFlags);
 addHostCommands(program, peerFlags);
 
 const token = program.command('token').description('manage join tokens');
@@ -162,7 +163,6 @@ program.command('dev').description('run a development cluster of several peers o
   .option('--hello', 'apply the example and fetch its page')
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 
-addBackupCommands(program, clientFlags, peerFlags);
 addUpgrade(program, clientFlags);
 
 clientFlags(addRehearse(program));

@@ -89,7 +89,6 @@ on('a backup starts a separate cluster, which takes backups on a schedule', asyn
   assert.is.not(fresh.id(), oldId);
   const { server, ca } = readCredentials(fresh.kubeconfig), stranger = clientOf(server, { ...old, ca });
   assert.is((await stranger.send('GET', paths.configMaps)).status, 401);
-  stranger.close();
 });
 
 test.run();

@@ -5,6 +5,7 @@ import type { KubeObject } from '../../objects/types.ts';
 import { apiAccessPrefix } from '../../objects/volumes.ts';
 import { isEmpty } from '../resources/unsupported.ts';
 import { zoneMs } from '../resources/cron.ts';
+import { fenceAnnotation } from '../../objects/fencing.ts';
 
 /** By path, whether a value that isn't empty has an effect. */
 type Rules = Readonly<Record<string, (value: unknown) => boolean>>;
@@ -58,7 +59,7 @@ const profiles: Rules = {
 export const sinceLevel2: NewerFields = {
   container: { ...profiles, resizePolicy: someItem((item) => textAt(item, 'restartPolicy') === 'RestartContainer') },
   podSpec: { ...profiles, ...always('overhead', 'runtimeClassName') },
-  podAnnotations: ['shoal.dev/fenced-failover-seconds'],
+  podAnnotations: [fenceAnnotation],
   specs: { 'batch/cronjobs': { timeZone: (zone) => zoneMs(String(zone)) === null } },
 };
 
