@@ -26,7 +26,7 @@ export function createTimeline(core: Core): Timeline {
   let members: readonly LogMember[] = [];
   let isCaughtUp = false;
   let lastLeader: { readonly name: string; readonly term: Term } | null = null;
-  let leaderLostMs: number | null = null;
+  let hasLeader = false;
   let quorumLostMs: number | null = null;
 
   const nameOf = (peer: PeerId): string | undefined => members.find(({ id }) => id === peer)?.name;
@@ -60,14 +60,14 @@ export function createTimeline(core: Core): Timeline {
   return {
     leader(peer, term) {
       if (peer === null) {
-        if (lastLeader === null || leaderLostMs !== null) return;
-        leaderLostMs = core.now();
+        if (lastLeader === null || !hasLeader) return;
+        hasLeader = false;
         return record('leader-lost', lastLeader.name);
       }
       if (lastLeader !== null && epochOf(term) > epochOf(lastLeader.term)) record('recovered', '');
       lastLeader = { name: peer === core.self ? core.config.name : nameOf(peer) ?? peer, term };
-      record('elected', lastLeader.name, { term, ...since(leaderLostMs) });
-      leaderLostMs = null;
+      record('elected', lastLeader.name, { term });
+      hasLeader = true;
     },
     liveness(peer, status) {
       const before = failing.get(peer);

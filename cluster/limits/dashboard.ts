@@ -37,6 +37,8 @@ export const dashboardLimits = {
 
   /** The pause between two refreshes of a visible page. */
   refreshMs: 1_000,
+  /** A page this old is marked as stale. One failover fits into it. */
+  staleMs: 5_000,
   /** The tail of a log, which each refresh reads again. */
   logLinesMax: 500,
   logBytesMax: 1024 * 1024,

@@ -119,3 +119,10 @@ export interface ChartState {
 
 /** `event` and `guard` are empty if the transition has none. */
 export interface ChartTransition { readonly event: string; readonly guard: string; readonly target: string }
+
+/** The state of the rehearsal that `shoal dashboard` runs on request. */
+export interface RehearsalRun {
+  readonly running: boolean;
+  readonly finishedMs: number | null;
+  readonly error: string | null;
+}

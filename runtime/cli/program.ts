@@ -13,6 +13,7 @@ import {
 } from './arguments.ts';
 import { renewCertificate, rotateCertificates, showCertificates } from './certs.ts';
 import { addCompletion } from './completion.ts';
+import type { DashboardFlags } from './dashboard.ts';
 import type { DevFlags } from './dev.ts';
 import { addHostCommands } from './host-commands.ts';
 import { leave } from './leave.ts';
@@ -135,6 +136,11 @@ clientFlags(program.command('status').description(
   'show the members, the leader, and how many failures the cluster can survive')
   .addOption(new Option('-o, --output <format>').choices(['text', 'json']).default('text')))
   .action(status);
+
+clientFlags(program.command('dashboard').description('open the dashboard in a browser, signed in with your kubeconfig')
+  .option('--port <port>', 'the port to use on 127.0.0.1 (default: 6480, or a free one)', port)
+  .option('--no-open', 'only print the link'))
+  .action(async (flags: DashboardFlags) => (await import('./dashboard.ts')).dashboard(flags));
 
 clientFlags(program.command('leave').description('permanently remove a peer from the cluster')
   .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')

@@ -19,6 +19,7 @@ import type { KeyPair } from './certificates.ts';
 import { createAnswers } from './answers.ts';
 import { createBodies } from './bodies.ts';
 import { createCallers } from './callers.ts';
+import { isDashboardPage, serveDashboardPage } from './dashboard-page.ts';
 import { http1Exchange, http2Exchange } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
 import type { Revocations } from './revocation.ts';
@@ -70,6 +71,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
     exchange.onClose(idle.use(exchange.socket));
     const { target, method } = exchange, cut = target.indexOf('?');
     const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
+    if (upgrade === null && isDashboardPage(method, path)) return serveDashboardPage(exchange, path);
     const known = callers.userOf(exchange.socket);
     const shown = bearerToken(exchange.headers.authorization) ?? upgrade?.token ?? null;
     const token = known === null ? shown : null;

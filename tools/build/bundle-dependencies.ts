@@ -34,7 +34,7 @@ function redirectImports(dist: string, outdir: string): Record<string, string> {
   return entries;
 }
 
-function licenses(bundledFiles: readonly string[]): string {
+export function licenses(bundledFiles: readonly string[]): string {
   const packages = new Set(bundledFiles.flatMap((file) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []));
   const notices = [...packages].map((folder) => {
     const read = (file: string): string => readFileSync(join(folder, file), 'utf8');

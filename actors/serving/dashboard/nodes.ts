@@ -24,7 +24,7 @@ export function nodesOf(state: State, members: readonly MemberStatus[]): NodeVie
       status: statusOf(node, member),
       zone: node?.metadata.labels?.['topology.kubernetes.io/zone'] ?? '',
       address: addressOf(node),
-      version: '',
+      version: member?.version ?? '',
       cpuMilli: cpuMilli(node?.status?.allocatable),
       memoryBytes: memoryBytes(node?.status?.allocatable),
     };

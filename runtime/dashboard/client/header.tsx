@@ -1,0 +1,47 @@
+// The bar at the top of every page.
+
+import type { VNode } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import type { View } from './data/view.ts';
+import { Status } from './parts/layout.tsx';
+
+/** The first section of each is the one that it links to. */
+const navigation = {
+  Cluster: ['', 'nodes'], Applications: ['applications', 'pods'], Timeline: ['timeline'],
+  Controllers: ['controllers'], Rehearsal: ['rehearsal'],
+};
+
+export function Header({ section, view, isStale }: { section: string; view: View | null; isStale: boolean }): VNode {
+  return (
+    <header class="top">
+      <span class="brand"><img src="icon.svg" alt="" />Shoal</span>
+      <nav class="tabs" aria-label="Main">
+        {Object.entries(navigation).map(([label, sections]) => (
+          <a key={label} href={`#/${sections[0]}`} aria-current={sections.includes(section) && 'page'}>{label}</a>
+        ))}
+      </nav>
+      {view !== null && (
+        <>
+          <Status tone={isStale ? 'warn' : 'good'} status={isStale ? 'Reconnecting' : `Live from ${view.peer}`} />
+          <span class="user muted" title={`Signed in as ${view.user}`}>{view.user}</span>
+        </>
+      )}
+      <ThemePicker />
+    </header>
+  );
+}
+
+function ThemePicker(): VNode {
+  const [theme, setTheme] = useState(localStorage.getItem('shoal.theme') ?? 'auto');
+  useLayoutEffect(() => {
+    document.documentElement.dataset['theme'] = theme;
+    localStorage.setItem('shoal.theme', theme);
+  }, [theme]);
+  return (
+    <select aria-label="Theme" title="Theme" value={theme} onChange={(event) => setTheme(event.currentTarget.value)}>
+      <option value="auto">Auto</option>
+      <option value="light">Light</option>
+      <option value="dark">Dark</option>
+    </select>
+  );
+}

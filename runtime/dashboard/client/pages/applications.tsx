@@ -1,0 +1,99 @@
+// The list of applications, and the page of one.
+
+import type { VNode } from 'preact';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { getJson, podPath } from '../data/api.ts';
+import { usePoll } from '../data/poll.ts';
+import { href, setQuery } from '../data/route.ts';
+import type { Route } from '../data/route.ts';
+import type { PageProps, ShownApplication, ShownPod } from '../data/view.ts';
+import { Events } from '../parts/events.tsx';
+import { Filters, matches } from '../parts/filters.tsx';
+import { Facts, Heading, Status, Table, Tabs } from '../parts/layout.tsx';
+import { Logs } from '../parts/logs.tsx';
+import { Empty, Loaded } from '../parts/notices.tsx';
+import { PodMarks, PodTable } from '../parts/pods.tsx';
+
+const nodeCount = ({ pods }: ShownApplication): number =>
+  new Set(pods.filter(({ node, health }) => node !== '' && health !== 'ended').map(({ node }) => node)).size;
+
+export function ApplicationsPage({ view, route }: PageProps): VNode {
+  if (route.path.length > 1) return <Application view={view} route={route} />;
+  const applications = view.applications.filter(({ name }) => matches(route, name));
+  return (
+    <>
+      <Heading title="Applications" tools={<Filters view={view} route={route} />}>
+        Workloads, and pods that have no owner.
+      </Heading>
+      <div class="card">
+        {applications.length > 0 ? <ApplicationTable applications={applications} /> : (
+          <Empty title="No applications">
+            {view.applications.length > 0 ? 'None matches the filter.'
+              : <>There are none here that your roles let you list. Deploy one with <code>kubectl apply</code>.</>}
+          </Empty>
+        )}
+      </div>
+    </>
+  );
+}
+
+function ApplicationTable({ applications }: { applications: readonly ShownApplication[] }): VNode {
+  return (
+    <Table columns={['Name', 'Status', 'Ready', 'Namespace', 'Kind', 'Nodes', 'Pods']}>
+      {applications.map((application) => (
+        <tr key={application.id}>
+          <td><a href={href(['applications', application.namespace, application.kind, application.name])}>{application.name}</a></td>
+          <td><Status {...application} /></td>
+          <td>{application.ready}</td>
+          <td>{application.namespace}</td>
+          <td>{application.kind}</td>
+          <td>{nodeCount(application)}</td>
+          <td><PodMarks pods={application.pods} /></td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+function Application({ view, route }: PageProps): VNode {
+  const application = view.applications.find(({ id }) => id === route.path.slice(1).join('/'));
+  if (application === undefined) {
+    return <Empty title="No such application">It was deleted, or your roles don’t let you list it.</Empty>;
+  }
+  const { namespace, kind, name, pods } = application;
+  const facts = {
+    Status: <Status {...application} />,
+    Ready: application.ready,
+    Nodes: nodeCount(application),
+    Restarts: pods.reduce((sum, { restarts }) => sum + restarts, 0),
+  };
+  const tabs = {
+    Pods: <PodTable pods={pods} nowMs={view.nowMs} />,
+    Events: <Events namespace={namespace} kind={kind} name={name} nowMs={view.nowMs} />,
+    Logs: <ApplicationLogs pods={pods} route={route} />,
+  };
+  return (
+    <>
+      <Heading title={name}>{kind} in <a href={href(['applications'], { namespace })}>{namespace}</a></Heading>
+      <Facts facts={facts} />
+      <Tabs tabs={tabs} selected={route.query['tab']} />
+    </>
+  );
+}
+
+function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
+  const chosen = pods.find(({ name }) => name === route.query['pod']) ?? pods[0];
+  const polled = usePoll(chosen ? `${podPath(chosen.namespace, chosen.name)}?resourceVersion=0` : null, getJson<Pod>);
+  if (chosen === undefined) return <Empty title="No pods" />;
+  return (
+    <>
+      <label>
+        Pod
+        <select value={chosen.name} onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '' })}>
+          {pods.map(({ name }) => <option key={name}>{name}</option>)}
+        </select>
+      </label>
+      <Loaded from={polled}>{(pod) => <Logs pod={pod} route={route} />}</Loaded>
+    </>
+  );
+}

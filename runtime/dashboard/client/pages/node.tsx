@@ -1,0 +1,46 @@
+// The page of one node.
+
+import type { VNode } from 'preact';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { dashboardPath, getJson } from '../data/api.ts';
+import { capitalize } from '../data/format.ts';
+import { usePoll } from '../data/poll.ts';
+import type { PageProps } from '../data/view.ts';
+import { Details } from '../parts/details.tsx';
+import { Events } from '../parts/events.tsx';
+import { Facts, Heading, Status, Tabs } from '../parts/layout.tsx';
+import { Empty, Loaded } from '../parts/notices.tsx';
+import { PodTable } from '../parts/pods.tsx';
+import { Actors } from '../statechart/actors.tsx';
+
+export function NodePage({ view, route }: PageProps): VNode {
+  const [, name = ''] = route.path;
+  const node = view.nodes.find((each) => each.name === name);
+  if (node === undefined && view.cluster !== null) return <Empty title="No such node">{name} is not in this cluster.</Empty>;
+  const facts = node && {
+    Status: <Status {...node} />,
+    Role: capitalize(node.role ?? 'no peer'),
+    Address: node.address,
+    Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)} GiB`,
+    Version: node.version,
+  };
+  const tabs = {
+    Pods: <PodTable pods={view.pods.filter((pod) => pod.node === name)} nowMs={view.nowMs} />,
+    Statechart: <Actors path={dashboardPath('node-lifecycle', { name })} route={route} />,
+    Agents: <Actors path={dashboardPath('node-actors', { name })} route={route} />,
+    Events: <Events namespace="default" kind="Node" name={name} nowMs={view.nowMs} />,
+    Details: <NodeDetails name={name} />,
+  };
+  return (
+    <>
+      <Heading title={name}>Node{node?.zone && ` in zone ${node.zone}`}</Heading>
+      {facts && <Facts facts={facts} />}
+      <Tabs tabs={tabs} selected={route.query['tab']} />
+    </>
+  );
+}
+
+function NodeDetails({ name }: { name: string }): VNode {
+  const polled = usePoll(`/api/v1/nodes/${encodeURIComponent(name)}?resourceVersion=0`, getJson<Node>);
+  return <Loaded from={polled}>{(node) => <Details object={node} />}</Loaded>;
+}

@@ -1,0 +1,67 @@
+// The building blocks of a page.
+
+import type { ComponentChildren, VNode } from 'preact';
+import { hrefWith } from '../data/route.ts';
+import type { Marked, Tone } from '../data/view.ts';
+
+interface Titled { readonly title: string; readonly tools?: ComponentChildren; readonly children?: ComponentChildren }
+
+export function Heading({ title, tone, tools, children }: Titled & { tone?: Tone | undefined }): VNode {
+  return (
+    <div class="heading">
+      <div>
+        <h1>{tone !== undefined && <i class={`mark ${tone}`} />}{title}</h1>
+        <p class="muted">{children}</p>
+      </div>
+      <div class="tools">{tools}</div>
+    </div>
+  );
+}
+
+export function Card({ title, tools, children }: Titled): VNode {
+  return (
+    <section class="card" aria-label={title}>
+      <div class="heading"><h2>{title}</h2><div class="tools">{tools}</div></div>
+      {children}
+    </section>
+  );
+}
+
+export const Status = ({ tone, status }: Marked): VNode => <span class="status"><i class={`mark ${tone}`} />{status}</span>;
+
+/** Leaves out facts that are empty. */
+export function Facts({ facts }: { facts: Record<string, ComponentChildren> }): VNode {
+  return (
+    <dl class="facts">
+      {Object.entries(facts).filter(([, value]) => value !== '' && value !== undefined)
+        .map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}
+    </dl>
+  );
+}
+
+export function Table({ columns, children }: { columns: readonly string[]; children: ComponentChildren }): VNode {
+  return (
+    <div class="scroll">
+      <table>
+        <thead><tr>{columns.map((column) => <th key={column} scope="col">{column}</th>)}</tr></thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Shows the tab that the address names, or the first. */
+export function Tabs({ tabs, selected }: { tabs: Record<string, VNode>; selected: string | undefined }): VNode {
+  const names = Object.keys(tabs);
+  const current = names.find((name) => name.toLowerCase() === selected) ?? names[0] ?? '';
+  return (
+    <section class="card" aria-label={current}>
+      <nav class="tabs" aria-label="Details">
+        {names.map((name) => (
+          <a key={name} href={hrefWith({ tab: name.toLowerCase() })} aria-current={name === current && 'page'}>{name}</a>
+        ))}
+      </nav>
+      <div key={current} class="stack">{tabs[current]}</div>
+    </section>
+  );
+}

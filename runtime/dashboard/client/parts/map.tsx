@@ -1,0 +1,78 @@
+// The cluster map: the voters on the replicated log, and the other nodes below them by zone. Nodes are sorted by
+// name, so an election moves nothing but the leader's badge.
+
+import type { VNode } from 'preact';
+import { capitalize, plural } from '../data/format.ts';
+import { href } from '../data/route.ts';
+import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
+import { Status } from './layout.tsx';
+import { PodChips, PodMarks } from './pods.tsx';
+
+export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone'>;
+type Meanings = Partial<Record<Tone, string>>;
+
+/** Up to these sizes there is room for the pods' names. */
+const roomyNodesMax = 12;
+const namedPodsMax = 10;
+
+/** A node of which only the name is known. */
+export const bareNode = (name: string): MapNode => ({ name, role: null, zone: '', status: '', tone: 'idle' });
+
+export function ClusterMap(
+  { nodes, pods, legend }: { nodes: readonly MapNode[]; pods: readonly ShownPod[]; legend: Meanings },
+): VNode {
+  const podsOn = Map.groupBy(pods, ({ node }) => node);
+  const isRoomy = nodes.length <= roomyNodesMax;
+  const voters = nodes.filter(({ role }) => role === 'leader' || role === 'voter');
+  const zones = Map.groupBy(nodes.filter((node) => !voters.includes(node)), ({ zone }) => zone);
+  const unscheduled = podsOn.get('') ?? [];
+  const tiles = (group: readonly MapNode[]): VNode[] =>
+    group.map((node) => <Tile key={node.name} node={node} pods={podsOn.get(node.name) ?? []} isRoomy={isRoomy} />);
+  return (
+    <div class={isRoomy ? 'map' : 'map dense'}>
+      {voters.length > 0 && (
+        <div>
+          <h3 class="bus">
+            Replicated log <span>a write needs {Math.floor(voters.length / 2) + 1} of {plural(voters.length, 'voter')}</span>
+          </h3>
+          <ul class="nodes voters">{tiles(voters)}</ul>
+        </div>
+      )}
+      {[...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, group]) => (
+        <div key={zone}>
+          <h3>
+            {zone !== '' && `Zone ${zone} · `}
+            {plural(group.length, group.every(({ role }) => role === 'learner') ? 'learner' : 'node')}
+          </h3>
+          <ul class="nodes">{tiles(group)}</ul>
+        </div>
+      ))}
+      {unscheduled.length > 0 && (
+        <div class="unscheduled">
+          <h3>Waiting for a node</h3>
+          {unscheduled.length <= namedPodsMax ? <PodChips pods={unscheduled} /> : <PodMarks pods={unscheduled} />}
+        </div>
+      )}
+      <p class="legend">
+        Pods: {Object.entries(legend).map(([tone, status]) => <Status key={tone} tone={tone as Tone} status={status} />)}
+      </p>
+    </div>
+  );
+}
+
+function Tile({ node, pods, isRoomy }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean }): VNode {
+  const { name, role, zone, status, tone } = node;
+  const votes = role === 'leader' || role === 'voter';
+  return (
+    <li class={`node ${tone} ${role ?? ''}`} aria-label={[name, role, status].filter(Boolean).join(', ')}>
+      <div class="name">
+        <a href={href(['nodes', name])} title={name}>{name}</a>
+        {votes && <span class="role">{capitalize(role)}</span>}
+      </div>
+      {(isRoomy || votes || tone !== 'good') && (
+        <small>{[status, votes && zone, isRoomy && plural(pods.length, 'pod')].filter(Boolean).join(' · ')}</small>
+      )}
+      {isRoomy && pods.length <= namedPodsMax ? <PodChips pods={pods} /> : <PodMarks pods={pods} />}
+    </li>
+  );
+}

@@ -1,0 +1,34 @@
+// What a page shows when its data is missing, refused or out of date.
+
+import type { ComponentChildren, VNode } from 'preact';
+import { capitalize } from '../data/format.ts';
+import type { Polled } from '../data/poll.ts';
+import type { Tone } from '../data/view.ts';
+
+interface Notice { readonly title: string; readonly children?: ComponentChildren }
+
+export function Banner({ tone, title, children }: Notice & { tone: Tone }): VNode {
+  return <p class={`banner ${tone}`} role="alert"><strong>{title}.</strong> {children}</p>;
+}
+
+export function Empty({ title, children }: Notice): VNode {
+  return <div class="empty"><strong>{title}</strong><p class="muted">{children}</p></div>;
+}
+
+export function Forbidden({ children }: { children: ComponentChildren }): VNode {
+  return <Empty title="Your roles don’t allow this">{children}</Empty>;
+}
+
+/** Sets what a message has between backticks as code. */
+export function Prose({ text }: { text: string }): VNode {
+  return <>{text.split('`').map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>;
+}
+
+export function Loaded<T>({ from: { data, error }, children }: { from: Polled<T>; children: (data: T) => VNode }): VNode {
+  const message = <Prose text={capitalize(error?.message ?? '')} />;
+  if (data !== null) {
+    return <>{error !== null && <Banner tone="warn" title="Out of date">{message}</Banner>}{children(data)}</>;
+  }
+  if (error === null) return <p class="empty muted" role="status">Loading…</p>;
+  return error.status === 403 ? <Forbidden>{message}</Forbidden> : <Empty title="Not available">{message}</Empty>;
+}

@@ -1,0 +1,66 @@
+// Pods as a table, as named chips, or as marks where space is short.
+
+import type { VNode } from 'preact';
+import { duration, plural } from '../data/format.ts';
+import { href } from '../data/route.ts';
+import type { ShownPod } from '../data/view.ts';
+import { Status, Table } from './layout.tsx';
+import { Empty } from './notices.tsx';
+
+interface Pods { readonly pods: readonly ShownPod[] }
+
+const marksMax = 60;
+const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
+
+const podHref = ({ namespace, name }: ShownPod): string => href(['pods', namespace, name]);
+const describe = ({ namespace, name, status }: ShownPod): string => `${namespace}/${name}: ${status}`;
+
+export const NodeLink = ({ name }: { name: string }): VNode =>
+  (name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>);
+
+export function PodTable({ pods, nowMs }: Pods & { nowMs: number }): VNode {
+  if (pods.length === 0) return <Empty title="No pods">There are none here that your roles let you list.</Empty>;
+  return (
+    <Table columns={['Pod', 'Status', 'Namespace', 'Node', 'Restarts', 'Age']}>
+      {pods.map((pod) => (
+        <tr key={podHref(pod)}>
+          <td><a href={podHref(pod)}>{pod.name}</a></td>
+          <td><Status {...pod} /></td>
+          <td>{pod.namespace}</td>
+          <td><NodeLink name={pod.node} /></td>
+          <td>{pod.restarts}</td>
+          <td>{duration(nowMs - Date.parse(pod.created))}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+export function PodChips({ pods }: Pods): VNode {
+  return (
+    <ul class="chips">
+      {pods.map((pod) => (
+        <li key={podHref(pod)}>
+          <a href={podHref(pod)} title={describe(pod)} aria-label={describe(pod)}>
+            <i class={`mark ${pod.tone}`} /><span>{pod.name}</span>
+            {pod.tone !== 'good' && <small>{pod.status}</small>}
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** Marks are not tab stops. The keyboard reaches these pods through the page of their node or application. */
+export function PodMarks({ pods }: Pods): VNode {
+  const shown = pods.toSorted((a, b) => urgency.indexOf(a.tone) - urgency.indexOf(b.tone)).slice(0, marksMax);
+  const healthy = pods.filter(({ tone }) => tone === 'good').length;
+  return (
+    <div class="marks" role="img" aria-label={`${plural(pods.length, 'pod')}, ${healthy} healthy`}>
+      {shown.map((pod) => (
+        <a key={podHref(pod)} class={`mark ${pod.tone}`} href={podHref(pod)} title={describe(pod)} tabIndex={-1} />
+      ))}
+      {pods.length > marksMax && <small>+{pods.length - marksMax}</small>}
+    </div>
+  );
+}

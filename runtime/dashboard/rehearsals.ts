@@ -1,0 +1,44 @@
+// Runs `shoal rehearse` for the dashboard, one at a time, and keeps the last result.
+
+import { execFile } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { dashboardLimits } from '../../cluster/limits/dashboard.ts';
+import type { RehearsalRun } from '../../cluster/protocol/dashboard.ts';
+
+export interface Rehearsals {
+  start(): void;
+  cancel(): void;
+  status(): RehearsalRun;
+  /** The JSON of the last rehearsal that finished. */
+  result(): string | null;
+}
+
+/** `args` make Node print a rehearsal as JSON. */
+export function createRehearsals(args: readonly string[]): Rehearsals {
+  let running: ChildProcess | null = null;
+  let last: { readonly json: string; readonly atMs: number } | null = null;
+  let error: string | null = null;
+
+  function start(): void {
+    if (running !== null) return;
+    error = null;
+    const child = execFile(process.execPath, args, { maxBuffer: dashboardLimits.rehearsalBytesMax }, (failure, json, stderr) => {
+      if (running !== child) return;
+      running = null;
+      // Exit code 1 means that a weakness was found.
+      if (json !== '' && (failure === null || failure.code === 1)) last = { json, atMs: Date.now() };
+      else error = stderr.trim() || (failure?.message ?? 'shoal rehearse printed nothing');
+    });
+    running = child;
+  }
+
+  return {
+    start,
+    cancel() {
+      running?.kill();
+      running = null;
+    },
+    status: () => ({ running: running !== null, finishedMs: last?.atMs ?? null, error }),
+    result: () => last?.json ?? null,
+  };
+}

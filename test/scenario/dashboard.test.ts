@@ -1,0 +1,93 @@
+// What peers tell the dashboard, and to whom.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
+
+const scene = createScene(calmPlan(1, 3));
+const create = (path, object) => accepted(scene.call(1, 'POST', path, object), 201);
+const vault = 'namespace=kube-system&name=vault';
+
+function ask(target, { user, peer = 1 } = {}) {
+  const [route, query = ''] = target.split('?');
+  const headers = user === undefined ? {} : { 'impersonate-user': user };
+  let answer;
+  scene.world.request(peer, { method: 'GET', path: `/shoal/v1/dashboard/${route}`, query, headers, body: null },
+    { answer: (response) => { answer = response; }, broken: assert.unreachable });
+  scene.until(target, () => answer !== undefined, 10_000);
+  return { ...answer, json: JSON.parse(answer.body) };
+}
+
+function grant(user, verbs) {
+  const path = '/apis/rbac.authorization.k8s.io/v1/namespaces/default', metadata = { name: user };
+  create(`${path}/roles`, { metadata, rules: [{ apiGroups: [''], resources: ['pods'], verbs }] });
+  create(`${path}/rolebindings`, { metadata, roleRef: { kind: 'Role', name: user }, subjects: [{ kind: 'User', name: user }] });
+}
+
+test('pods are grouped into applications, with the events of all their parts', () => {
+  scene.form();
+  for (const name of ['web', 'web-api']) create(deploymentsPath, deployment(name, 2));
+  create('/api/v1/namespaces/kube-system/secrets', { metadata: { name: 'vault' }, stringData: { KEY: 'classified' } });
+  const containers = [{ name: 'app', image: 'shoal/app:1', envFrom: [{ secretRef: { name: 'vault' } }] }];
+  create('/api/v1/namespaces/kube-system/pods', { metadata: { name: 'vault' }, spec: { containers } });
+  scene.until('pods run', () => scene.pods().filter(isReady).length === 5, 60_000);
+  scene.pass(5_000);
+
+  const { workloads, revision } = ask('overview').json;
+  assert.equal(workloads.applications.map(({ id, desired }) => [id, desired]),
+    [['default/Deployment/web', 2], ['default/Deployment/web-api', 2], ['kube-system/Pod/vault', null]]);
+  assert.is(ask(`overview?revision=${revision}`).json.workloads, null);
+  const events = ask('events?namespace=default&kind=Deployment&name=web');
+  assert.equal(new Set(events.json.map(({ object }) => object.split('/')[0])), new Set(['Deployment', 'ReplicaSet', 'Pod']));
+  assert.not.match(events.body, 'web-api');
+});
+
+test('every peer reports the actors of any pod and of the leader, without their context', () => {
+  for (const peer of [1, 2, 3]) {
+    const { json, body } = ask(`pod-actors?${vault}`, { peer });
+    assert.equal(json.actors[0].states, ['active.sandboxed.running']);
+    assert.ok(json.actors.every(({ id }) => id.includes('/kube-system/vault/')));
+    assert.not.match(body, /classified|Y2xhc3NpZmllZA|shoal\/app/);
+    assert.is(ask('controllers', { peer }).json.node, scene.leader().name);
+    assert.equal(ask(`node-lifecycle?name=${json.node}`, { peer }).json.actors.map(({ states }) => states), [['ready']]);
+    assert.not.match(ask(`node-actors?name=${json.node}`, { peer }).body, 'vault');
+  }
+});
+
+test('a user gets only what their roles allow', () => {
+  grant('lister', ['list']);
+  grant('getter', ['get']);
+  const { json, body } = ask('overview', { user: 'lister' });
+  assert.is(json.cluster, null);
+  assert.equal(json.workloads.applications.map(({ name, desired }) => [name, desired]), [['web', null], ['web-api', null]]);
+  assert.not.match(body, /vault|kube-system/);
+  assert.equal(ask('overview?namespace=kube-system', { user: 'lister' }).json.workloads.pods, []);
+  assert.equal(ask('overview', { user: 'getter' }).json.workloads.pods, []);
+
+  const { name, node } = json.workloads.pods[0], own = 'pod-actors?namespace=default&name=';
+  assert.is(ask(own + name, { user: 'lister' }).status, 403);
+  const statuses = {
+    [own + name]: 200, [own]: 404, [`${own}a/b`]: 400, [`pod-actors?${vault}`]: 403, 'pod-actors': 403, 'controllers': 403,
+    'events?namespace=default': 403, [`node-actors?name=${node}`]: 403, [`node-lifecycle?name=${node}`]: 403,
+  };
+  for (const [target, status] of Object.entries(statuses)) assert.is(ask(target, { user: 'getter' }).status, status, target);
+});
+
+test('the actors of a deleted pod are forgotten', () => {
+  const path = '/api/v1/namespaces/kube-system/pods', { spec } = scene.call(1, 'GET', `${path}/vault`).object;
+  const find = () => scene.pods().find(({ metadata }) => metadata.name === 'vault');
+  scene.call(1, 'DELETE', `${path}/vault`);
+  scene.until('it is gone', () => find() === undefined, 60_000);
+  create(path, { metadata: { name: 'vault' }, spec });
+  scene.until('it runs again', () => isReady(find()), 60_000);
+  const uids = ask(`pod-actors?${vault}`).json.actors.map(({ id }) => id.split('/').at(-1));
+  assert.equal([...new Set(uids)], [find().metadata.uid]);
+});
+
+test('a query to a peer that has just died ends with an error', () => {
+  const { number, name } = scene.leader();
+  scene.world.crash(number);
+  assert.match(ask(`node-actors?name=${name}`, { peer: number % 3 + 1 }).json.message, 'did not answer');
+});
+
+test.run();
