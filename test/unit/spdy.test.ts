@@ -10,7 +10,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { createEmptyBlocks, dictionary, parseHeaders } from '../../runtime/http/streams/headers.ts';
+import { createEmptyBlocks, dictionary, parseHeaders } from '../../runtime/spdy/headers.ts';
 import { createSpdySession } from '../../runtime/http/streams/spdy.ts';
 import type { SpdySession, SpdyStream } from '../../runtime/http/streams/spdy.ts';
 import { laterTranscripts } from '../transcript.ts';

@@ -11,10 +11,10 @@ import { unreachable } from '../../../cluster/assert.ts';
 import { limits } from '../../../cluster/limits.ts';
 import {
   createFrameReader, dataHead, goaway, initialWindowSize, ping, reset, rstStream, synReply, windowUpdate,
-} from './frames.ts';
-import type { Frame, Setting } from './frames.ts';
-import { createEmptyBlocks, createHeaderReader } from './headers.ts';
-import type { SpdyHeaders } from './headers.ts';
+} from '../../spdy/frames.ts';
+import type { Frame, Setting } from '../../spdy/frames.ts';
+import { createEmptyBlocks, createHeaderReader } from '../../spdy/headers.ts';
+import type { SpdyHeaders } from '../../spdy/headers.ts';
 import { isTooSlow } from './transport.ts';
 import type { Transport } from './transport.ts';
 

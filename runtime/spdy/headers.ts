@@ -6,7 +6,7 @@
 // Source: "SPDY Protocol - Draft 3.1", section 2.6.10, with its dictionary; RFC 1950, RFC 1951.
 
 import { createInflate } from 'node:zlib';
-import { limits } from '../../../cluster/limits.ts';
+import { limits } from '../../cluster/limits.ts';
 
 export type SpdyHeaders = ReadonlyMap<string, string>;
 

@@ -5,7 +5,7 @@
 // read after it; no more is held than one control frame.
 // Source: "SPDY Protocol - Draft 3.1" (chromium.org), sections 2.2 and 2.6.
 
-import { limits } from '../../../cluster/limits.ts';
+import { limits } from '../../cluster/limits.ts';
 
 export type Frame =
   /** A part of a data frame; `fin` on its last one. */
