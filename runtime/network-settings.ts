@@ -9,10 +9,11 @@ import { readRoutes } from './ports/podnetwork/host.ts';
 import { createTraffic } from './ports/traffic.ts';
 import type { Traffic } from './ports/traffic.ts';
 import type { Settings } from './settings.ts';
+import { usesContainerd } from './settings.ts';
 
 export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void): Promise<Traffic> {
   const { hostIP, apiPort, listen, runtime, network: requested = {} } = settings;
-  const engine = runtime === 'process' ? null : await probeReach();
+  const engine = runtime === 'process' || usesContainerd(settings) ? null : await probeReach();
   const reservedPorts = [apiPort, Number(listen.split(':').at(-1))];
   return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
 }

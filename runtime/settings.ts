@@ -36,7 +36,7 @@ export interface Settings extends LogSettings {
   readonly runtime: RuntimeChoice;
   /** The path of containerd's socket, if it isn't the usual one. */
   readonly runtimeEndpoint?: string | undefined;
-  /** The Docker engine that its containers ran in last, `20.10.24`: it is waited for. Null: in none. */
+  /** The engine that its containers ran in last, which is waited for: Docker's `20.10.24`, or `containerd://2.1.4`. */
   readonly engine: string | null;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
@@ -65,6 +65,13 @@ export interface Settings extends LogSettings {
  * `given-up`: `shoal recover` went on without it. `refused`: it tried to join, so it must not found a cluster.
  */
 export type Membership = 'none' | 'member' | 'left' | 'given-up' | 'refused';
+
+export const containerdPrefix = 'containerd://';
+
+/** `auto` never picks containerd, but stays with it. */
+export function usesContainerd({ runtime, engine }: Pick<Settings, 'runtime' | 'engine'>): boolean {
+  return runtime === 'containerd' || (runtime === 'auto' && engine?.startsWith(containerdPrefix) === true);
+}
 
 export const peerPortDefault = 7_443, apiPortDefault = 6_443;
 

@@ -38,6 +38,7 @@ export interface DevFlags {
   readonly peers?: number;
   readonly dir: string;
   readonly runtime: RuntimeChoice;
+  readonly containerRuntimeEndpoint?: string;
   readonly apiPort: number;
   readonly hello?: boolean;
 }
@@ -114,7 +115,7 @@ async function run(session: Session): Promise<void> {
   if (members.length === 0 && all.some((n) => wasMember(homeOf(session, n)))) {
     throw new Error(`no peer in ${dir} is a member of its cluster any more: remove ${dir} to start over`);
   }
-  const containers = runtime === 'docker' ? 'Docker' : 'processes, no Docker engine is used';
+  const containers = { docker: 'Docker', containerd: 'containerd', process: 'processes, no Docker engine is used' }[runtime];
   for (const n of members.length === 0 ? [first] : members) {
     progress.step(`starting peer-${n}${n === first ? ` (containers: ${containers})` : ''}`);
     await prepare(session, n, runtime, null);
@@ -204,7 +205,7 @@ async function prepare(session: Session, n: number, runtime: RuntimeChoice,
   writeSettings(home, {
     name: `peer-${n}`, hostIP, listen: known?.listen ?? `127.0.0.1:${await choosePort(apiPort + 1_000)}`,
     apiHosts: hostIP === '127.0.0.1' ? [hostIP] : ['127.0.0.1', hostIP], apiPort, runtime,
-    engine: known?.engine ?? null,
+    engine: known?.engine ?? null, runtimeEndpoint: flags.containerRuntimeEndpoint ?? known?.runtimeEndpoint,
     cpuMilli: availableParallelism() * 1000, memoryBytes: Math.floor(totalmem() / session.peers),
     join: through, membership: known?.membership ?? 'none',
     encryptionKeyFile: known?.encryptionKeyFile ?? null,

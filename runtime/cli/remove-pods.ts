@@ -9,6 +9,7 @@ import { createNetworkIdentity } from '../ports/libp2p.ts';
 import { removeTable, tableName } from '../ports/nftables.ts';
 import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
 import { removePodVolumes } from '../ports/volumes.ts';
+import type { RuntimeChoice, Settings } from '../settings.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
 export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
@@ -18,7 +19,8 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   await removeTableOf(dir);
   const waiting = new Map<string, (event: ContainersEvent) => void>();
   const containers = await openContainers({
-    choice: settings.runtime, engine: settings.engine, dir: join(dir, 'runtime'), owner,
+    choice: runtimeInUse(settings), endpoint: settings.runtimeEndpoint,
+    engine: settings.engine, dir: join(dir, 'runtime'), owner,
     hostIP: settings.hostIP, log: () => undefined,
     deliver: (event) => {
       if (event.type === 'runtime-done' || event.type === 'runtime-failed') waiting.get(event.op)?.(event);
@@ -42,7 +44,17 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   }
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
+  if (containers.name === 'containerd') {
+    const { removeLeftovers } = await import('../ports/containerd/leftovers.ts');
+    await removeLeftovers(settings.runtimeEndpoint, () => false);
+  }
   return isClean;
+}
+
+/** A failed start can leave the settings naming a runtime that never ran a pod. */
+function runtimeInUse({ runtime, engine }: Settings): RuntimeChoice {
+  if (engine !== null) return 'auto';
+  return runtime === 'containerd' ? 'process' : runtime;
 }
 
 /** The routes of a peer that is down. */

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import Dockerode from 'dockerode';
 import { withApiVersion } from '../ports/docker/api-version.ts';
 import { findEngine } from '../ports/docker/discovery.ts';
-import { removeAbandoned } from '../ports/podnetwork/cleanup.ts';
+import { isAbandoned, removeAbandoned } from '../ports/podnetwork/cleanup.ts';
 import { isLinuxRoot } from '../ports/podnetwork/command.ts';
 import { mountsWithin } from '../ports/volumes/mounts.ts';
 import { readSettings } from '../settings.ts';
@@ -14,6 +14,7 @@ import { agreed } from './ask.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { runningPeer } from './pid.ts';
 import { removePodsOrFail } from './remove-pods.ts';
+import { tableName } from '../ports/podnetwork/names.ts';
 
 export interface ResetFlags {
   readonly dir: string;
@@ -34,7 +35,7 @@ export async function reset(flags: ResetFlags): Promise<void> {
   if (flags.yes !== true) await agreed('reset');
 
   if (holdsPeer) await removePeer(realpathSync(dir), flags.deleteVolumes === true);
-  if (isLinuxRoot()) await removeLeftovers();
+  if (isLinuxRoot()) await removeLeftovers(settings?.runtimeEndpoint);
   console.log('Done. Use `shoal join` to join a cluster, or `shoal start` to create one.');
   if (settings?.membership === 'member') {
     console.log(`If its cluster lists ${settings.name} as dead, run \`shoal leave ${settings.name}\` there.`);
@@ -56,12 +57,15 @@ export async function removePeer(dir: string, deleteVolumes: boolean): Promise<v
   if (existsSync(volumes) && readdirSync(volumes).length > 0) console.log(`Kept the persistent volumes in ${volumes}.`);
 }
 
-async function removeLeftovers(): Promise<void> {
+async function removeLeftovers(containerdSocket: string | undefined): Promise<void> {
   if ('version' in await findEngine([undefined])) {
     const docker = withApiVersion(new Dockerode());
     const ids = [...(await abandonedContainers(docker)).values()].flat();
     for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });
     if (ids.length > 0) console.log(`Removed ${ids.length} containers of earlier peers.`);
   }
+  const containerd = await import('../ports/containerd/leftovers.ts');
+  const pods = await containerd.removeLeftovers(containerdSocket, (owner) => isAbandoned(tableName(owner)));
+  if (pods) console.log(`Removed ${pods} pods of earlier peers from containerd.`);
   await removeAbandoned('', console.log);
 }

@@ -1,4 +1,4 @@
-// Chooses the container runtime: Docker where an engine answers, else the embedded one.
+// Chooses the container runtime: containerd on request, Docker where an engine answers, else the embedded one.
 
 import Dockerode from 'dockerode';
 import { withApiVersion } from './docker/api-version.ts';
@@ -13,11 +13,13 @@ import type { EngineFiles } from './volumes/node-storage.ts';
 import { selectEngine } from './docker/discovery.ts';
 import type { RuntimeStorage } from './pressure.ts';
 import { dockerStorage, processStorage } from './runtime-storage.ts';
+import { containerdPrefix, usesContainerd } from '../settings.ts';
+import { label } from './docker/facts.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
   readonly endpoint?: string | undefined;
-  /** The Docker engine that this peer's containers ran in last; null: in none. */
+  /** The engine that this peer's containers ran in last, as in `Settings.engine`. */
   readonly engine: string | null;
   /** The runtime's home. */
   readonly dir: string;
@@ -40,10 +42,52 @@ export type Containers = ContainersPort & {
 };
 
 /**
- * Rejects where Docker was asked for by name and has never answered. One that has, and does not now, is
+ * Rejects where an engine was asked for by name and has never answered. One that has, and does not now, is
  * waited for: its containers may still run, and this node is not ready until it answers.
  */
 export async function openContainers(options: ContainersOptions): Promise<Containers> {
+  const { choice, engine } = options;
+  const wantsContainerd = usesContainerd({ runtime: choice, engine });
+  const switches = engine !== null && wantsContainerd !== engine.startsWith(containerdPrefix);
+  const open = wantsContainerd ? openContainerd : openDockerOrProcesses;
+  const containers = await open({ ...options, engine: switches ? null : engine });
+  if (switches) await leaveEngine(options, wantsContainerd ? 'Docker' : 'containerd');
+  return containers;
+}
+
+async function openContainerd(options: ContainersOptions): Promise<Containers> {
+  const { endpoint: socket, owner, dir, hostIP, podNetwork, deliver, log } = options;
+  const { checkContainerd } = await import('./containerd/check.ts');
+  const { createContainerdRuntime } = await import('./containerd.ts');
+  const { version, problems } = await checkContainerd(socket);
+  const network = podNetwork?.openBridge(dir);
+  if (network === null) problems.push('containerd needs the pod network; run as root, with nftables and iproute2 installed');
+  // A peer that has run pods starts in any case, because the cluster may need its vote.
+  if (options.engine === null && problems.length > 0) throw new Error(problems.join('\n'));
+  for (const problem of problems) log(`warning: ${problem}`);
+  const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
+  if (version !== null) log(`containers run in containerd ${version}`);
+  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null });
+  return Object.assign(runtime, { version: engine, engine });
+}
+
+/** Without this, the node's pods would run twice, on the same addresses and volumes. */
+async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, name: 'Docker' | 'containerd'): Promise<void> {
+  let removed: number | null = null;
+  if (name === 'containerd') {
+    const { removeLeftovers } = await import('./containerd/leftovers.ts');
+    removed = await removeLeftovers(endpoint, (peer) => peer === owner);
+  } else if ('version' in await selectEngine(dir, true)) {
+    const docker = withApiVersion(new Dockerode());
+    const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
+    for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
+    removed = found.length;
+  }
+  if (removed === null) log(`warning: ${name} does not answer; if this node's pods still run there, remove them or reboot`);
+  else if (removed > 0) log(`the runtime has changed; removed this node's pods from ${name}`);
+}
+
+async function openDockerOrProcesses(options: ContainersOptions): Promise<Containers> {
   const { choice, owner, dir, hostIP, deliver, log } = options;
   const discovery = choice === 'process' ? { problem: '--runtime process' }
     : await selectEngine(dir, options.engine !== null);

@@ -16,9 +16,8 @@ import {
 } from './docker/facts.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
-import { imageId, load } from './docker/images.ts';
+import { dockerImages, imageId, load } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
-import type { DockerLog } from './docker/logs.ts';
 import { ConfigProblem, confinement } from './docker/confinement.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
@@ -33,9 +32,11 @@ import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
 import type { EngineFiles } from './volumes/node-storage.ts';
 import { allowedScore } from './oom-score.ts';
 import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/cgroup-values.ts';
-import { pullAndRecord, removableImages, removeImage } from './docker/own-images.ts';
+import { pullAndRecord, removableImages, removeImage } from './own-images.ts';
 import { openPulledImages } from './pulled-images.ts';
-import type { PulledImages } from './pulled-images.ts';
+import { createEnginePort } from './engine-port.ts';
+import type { Done } from './engine-port.ts';
+import type { OwnImages } from './own-images.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -54,8 +55,6 @@ export interface DockerOptions {
 }
 
 export interface DockerRuntime extends ContainersPort { readonly files: EngineFiles; close(): Promise<void> }
-
-type Done = Omit<Extract<ContainersEvent, { type: 'runtime-done' }>, 'type' | 'op'>;
 
 /** Does an engine answer, and which? Null where none does. */
 export async function probeDocker(
@@ -77,46 +76,25 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
   const { owner, hostIP, network = null } = options;
-  const machine: Machine = { docker, owner, hostIP, messages, network, pulled: openPulledImages(options.dir) };
-  const logs = new Map<string, DockerLog>();
+  const machine: Machine = {
+    docker, owner, hostIP, messages, network, store: dockerImages(docker), pulled: openPulledImages(options.dir),
+  };
   const watch = watchEngine(machine, options.deliver);
   let closed = false;
   const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
-  const flows = createDockerFlows(docker, deliver, options.reachesPods);
-  const carry = (op: string, call: RuntimeCall): void => {
-    const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
-    const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
-    Promise.all(drained).then(() => perform(machine, call)).then(
-      (done) => deliver({ type: 'runtime-done', op, ...done }),
-      (error: unknown) => deliver({ type: 'runtime-failed', op, failure: asFailure(error, call) }),
-    );
-  };
+  const { closeStreams, ...port } = createEnginePort({
+    deliver, asFailure,
+    perform: (call) => perform(machine, call),
+    openLog: (id, ...reader) => openDockerLog(docker.getContainer(id), ...reader),
+    flows: createDockerFlows(docker, deliver, options.reachesPods),
+  });
   return {
+    ...port,
     name: 'docker',
     files: engineFiles(docker),
-    call: carry,
-    openLog(stream, container, logOptions, credit) {
-      logs.set(stream, openDockerLog(docker.getContainer(container), logOptions, credit,
-        (data) => deliver({ type: 'log-chunk', stream, data }),
-        (error) => {
-          logs.delete(stream);
-          deliver({ type: 'log-end', stream, error });
-        }));
-    },
-    logCredit: (stream, bytes) => logs.get(stream)?.credit(bytes),
-    closeLog(stream) {
-      logs.get(stream)?.close();
-      logs.delete(stream);
-    },
-    openFlow: (flow, target, credit) => flows.open(flow, target, credit),
-    // Not from inside a call into the port.
-    flowInput: (flow, input) => void setImmediate(() => flows.input(flow, input)),
-    flowCredit: (flow, bytes) => void setImmediate(() => flows.credit(flow, bytes)),
-    closeFlow: (flow) => void setImmediate(() => flows.close(flow)),
     async close() {
       closed = true;
-      flows.closeAll();
-      for (const log of logs.values()) log.close();
+      closeStreams();
       await watch.close();
     },
   };
@@ -127,12 +105,11 @@ function engine(socketPath?: string): Dockerode {
 }
 
 /** The engine, whose containers are meant, where they run, and where their last words are. */
-interface Machine {
+interface Machine extends OwnImages {
   readonly docker: Dockerode;
   readonly owner: string;
   readonly hostIP: string;
   readonly messages: Messages;
-  readonly pulled: PulledImages;
   readonly network: SandboxNetwork | null;
 }
 
@@ -304,4 +281,3 @@ function pullFailure(error: unknown, image: string): RuntimeFailure {
   }
   return failureOf(error, 'ErrImagePull');
 }
-

@@ -14,10 +14,15 @@ export function dockerStorage(docker: Dockerode): RuntimeStorage {
       const options = { size: true, abortSignal: AbortSignal.timeout(pressureLimits.measureTimeoutMs) };
       const info: { LogPath: string; SizeRw?: number } = await docker.getContainer(id).inspect(options);
       // Logs count only where the peer may read the engine's directory.
-      const logBytes = (suffix: string): Promise<number> => stat(info.LogPath + suffix).then(({ size }) => size, () => 0);
-      return (info.SizeRw ?? 0) + await logBytes('') + await logBytes('.1');
+      return (info.SizeRw ?? 0) + await logBytes(info.LogPath);
     },
   };
+}
+
+/** The size of a log and its rotated part. */
+export async function logBytes(path: string): Promise<number> {
+  const sizeOf = (file: string): Promise<number> => stat(file).then(({ size }) => size, () => 0);
+  return await sizeOf(path) + await sizeOf(`${path}.1`);
 }
 
 /** Counts a container's log and default working directory. What it writes elsewhere on the host is unknown. */

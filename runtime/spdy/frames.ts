@@ -143,6 +143,9 @@ function numbers(...values: readonly number[]): Buffer {
   return bytes;
 }
 
+/** Opens a stream that is associated with no other and has the highest priority. */
+export const synStream = (stream: number, block: Buffer): Buffer =>
+  controlFrame(types.synStream, 0, Buffer.concat([numbers(stream, 0), Buffer.alloc(2), block]));
 export const synReply = (stream: number, block: Buffer): Buffer =>
   controlFrame(types.synReply, 0, Buffer.concat([numbers(stream), block]));
 export const rstStream = (stream: number, status: number): Buffer =>

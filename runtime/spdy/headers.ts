@@ -5,7 +5,7 @@
 // should, is an error, and nothing is read after it.
 // Source: "SPDY Protocol - Draft 3.1", section 2.6.10, with its dictionary; RFC 1950, RFC 1951.
 
-import { createInflate } from 'node:zlib';
+import { constants, createInflate, deflateRawSync, deflateSync } from 'node:zlib';
 import { limits } from '../../cluster/limits.ts';
 
 export type SpdyHeaders = ReadonlyMap<string, string>;
@@ -117,4 +117,13 @@ export function createEmptyBlocks(): () => Buffer {
     first = false;
     return Buffer.from([...head, 0, 4, 0, 0xfb, 0xff, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]);
   };
+}
+
+/** Compresses a client's headers. All blocks of a connection form one zlib stream, which the first one opens. */
+export function headerBlock(headers: Readonly<Record<string, string>>, first: boolean): Buffer {
+  const uint32 = (value: number): Buffer => Buffer.of(value >>> 24, value >>> 16, value >>> 8, value);
+  const pairs = Object.entries(headers);
+  const fields = pairs.flat().flatMap((text) => [uint32(Buffer.byteLength(text)), Buffer.from(text)]);
+  const deflate = first ? deflateSync : deflateRawSync;
+  return deflate(Buffer.concat([uint32(pairs.length), ...fields]), { finishFlush: constants.Z_SYNC_FLUSH });
 }

@@ -1,11 +1,11 @@
-// Bundles libp2p and dockerode into dist/vendor/. With their sources, source maps and browser builds they would take
+// Bundles libp2p, gRPC and dockerode into dist/vendor/. With their sources, source maps and browser builds they would take
 // over 40 MB of each install. That is why package.json lists them as development dependencies.
 
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { buildSync } from 'esbuild';
 
-const bundledImport = /(?<=\bfrom |\bimport\()['"](dockerode|libp2p|@(?:libp2p|chainsafe|multiformats)\/[\w/-]+)['"]/g;
+const bundledImport = /(?<=\bfrom |\bimport\()['"](dockerode|libp2p|protobufjs|@(?:grpc|libp2p|chainsafe|multiformats)\/[\w/-]+)['"]/g;
 
 export function bundleDependencies(dist: string): void {
   const outdir = join(dist, 'vendor');

@@ -44,22 +44,29 @@ async function readProfile(path: string): Promise<string> {
 
 async function userOf(docker: Dockerode, spec: ContainerSpec): Promise<string> {
   const { user, group, nonRoot } = spec.security ?? {};
-  if (user === 0 && nonRoot === true) throw problem(spec, "container's runAsUser breaks non-root policy");
-  if (user !== undefined) return group === undefined ? String(user) : `${user}:${group}`;
+  if (user !== undefined) {
+    verifyNonRoot(spec, '');
+    return group === undefined ? String(user) : `${user}:${group}`;
+  }
   if (nonRoot !== true && group === undefined) return '';
   const { Config: { User: ofImage = '' } } = await docker.getImage(spec.image).inspect();
   const [name = ''] = ofImage.split(':');
-  if (nonRoot === true) {
-    if (/^[+-]?0*$/.test(name)) {
-      throw problem(spec, 'container has runAsNonRoot and image will run as root');
-    }
-    // Larger ids wrap around in some runtimes, and can end up as 0.
-    if (!/^\d+$/.test(name) || Number(name) >= 2 ** 31) {
-      throw problem(spec, `container has runAsNonRoot and image has non-numeric user (${
-        name}), cannot verify user is non-root`);
-    }
-  }
+  verifyNonRoot(spec, name);
   return group === undefined ? '' : `${name === '' ? '0' : name}:${group}`;
+}
+
+/** Enforces `runAsNonRoot`. The image's user, a name or a number, counts only if the spec has none. */
+export function verifyNonRoot(spec: ContainerSpec, imageUser: string): void {
+  const { user, nonRoot } = spec.security ?? {};
+  if (nonRoot !== true) return;
+  if (user === 0) throw problem(spec, "container's runAsUser breaks non-root policy");
+  if (user !== undefined) return;
+  if (/^[+-]?0*$/.test(imageUser)) throw problem(spec, 'container has runAsNonRoot and image will run as root');
+  // Larger ids wrap around in some runtimes, and can end up as 0.
+  if (!/^\d+$/.test(imageUser) || Number(imageUser) >= 2 ** 31) {
+    throw problem(spec, `container has runAsNonRoot and image has non-numeric user (${
+      imageUser}), cannot verify user is non-root`);
+  }
 }
 
 const problem = ({ pod, name }: ContainerSpec, what: string): ConfigProblem =>

@@ -76,7 +76,7 @@ function addressOf(info: Dockerode.ContainerInspectInfo): string {
   return networks.map((network) => network.IPAddress).find((ip) => ip !== '') ?? '';
 }
 
-function podOf(labels: Labels): PodIdentity {
+export function podOf(labels: Labels): PodIdentity {
   return {
     namespace: labels[label.podNamespace] ?? '', name: labels[label.podName] ?? '',
     uid: labels[label.podUid] ?? '',

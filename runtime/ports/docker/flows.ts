@@ -10,88 +10,40 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Dockerode from 'dockerode';
 import { failedFlow } from '../../../cluster/flow.ts';
-import type { FlowEnd, FlowInput, FlowTarget } from '../../../cluster/flow.ts';
+import type { FlowEnd, FlowTarget } from '../../../cluster/flow.ts';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import { connectionFlow, reach } from '../flows/dial.ts';
 import type { OpenFlow } from '../flows/dial.ts';
 import { createGuard } from '../flows/guard.ts';
 import type { Guard } from '../flows/guard.ts';
-import { createOutlet, give, read, readMultiplexed } from '../flows/pipe.ts';
-import type { Outlet } from '../flows/pipe.ts';
+import { give, read, readMultiplexed } from '../flows/pipe.ts';
 import { createSizer } from '../flows/sizer.ts';
 import type { Resize } from '../flows/sizer.ts';
+import { createFlowTable, outletOf } from '../flows/table.ts';
+import type { FlowTable, Opening as TableOpening } from '../flows/table.ts';
 import { messageOf, sandboxFact, statusOf } from './facts.ts';
 
-export interface DockerFlows {
-  open(flow: string, target: FlowTarget, credit: number): void;
-  input(flow: string, input: FlowInput): void;
-  credit(flow: string, bytes: number): void;
-  close(flow: string): void;
-  closeAll(): void;
-}
+export type DockerFlows = FlowTable;
 
 type ExecTarget = Extract<FlowTarget, { kind: 'exec' }>;
 type AttachTarget = Extract<FlowTarget, { kind: 'attach' }>;
 
-interface Opening {
-  readonly flow: string;
-  readonly deliver: (event: ContainersEvent) => void;
+interface Opening extends TableOpening {
   readonly guard: Guard;
   readonly reachesPods: boolean;
-  /** Its client gave it up meanwhile. */
-  closed: boolean;
-  granted: number;
-  readonly inputs: FlowInput[];
-  opened: OpenFlow | null;
-  readonly over: () => void;
 }
 
 export function createDockerFlows(
   docker: Dockerode, deliver: (event: ContainersEvent) => void, reachesPods = true,
 ): DockerFlows {
-  const flows = new Map<string, Opening>(), guard = createGuard();
-
-  function close(flow: string): void {
-    const opening = flows.get(flow);
-    if (opening === undefined) return;
-    flows.delete(flow);
-    opening.closed = true;
-    opening.opened?.close();
-  }
-
-  function open(flow: string, target: FlowTarget, credit: number): void {
-    const opening: Opening = {
-      flow, deliver, guard, reachesPods, closed: false, granted: credit, inputs: [], opened: null,
-      over: () => { flows.delete(flow); },
-    };
-    flows.set(flow, opening);
-    begin(docker, opening, target).then((opened) => {
-      if (opening.closed) return opened.close();
-      opening.opened = opened;
-      for (const input of opening.inputs.splice(0)) opened.input(input);
-    }, (error: unknown) => {
-      if (opening.closed) return;
-      opening.over();
-      const missing = statusOf(error) === 404 && target.kind !== 'dial';
-      deliver({ type: 'flow-end', flow, end: failedFlow(messageOf(error), missing) });
-    });
-  }
-
+  const guard = createGuard();
+  const flows = createFlowTable(deliver, (opening, target) => begin(docker, { ...opening, guard, reachesPods }, target),
+    (error) => ({ message: messageOf(error), missing: statusOf(error) === 404 }));
   return {
-    open, close,
-    input(flow, input) {
-      const opening = flows.get(flow);
-      if (opening?.opened === null) opening.inputs.push(input);
-      else opening?.opened.input(input);
-    },
-    credit(flow, bytes) {
-      const opening = flows.get(flow);
-      if (opening?.opened === null) opening.granted += bytes;
-      else opening?.opened.credit(bytes);
-    },
+    ...flows,
     closeAll() {
-      for (const flow of [...flows.keys()]) close(flow);
+      flows.closeAll();
       guard.close();
     },
   };
@@ -137,12 +89,6 @@ async function execute(docker: Dockerode, opening: Opening, target: ExecTarget):
       running.kill();
     },
   };
-}
-
-function outletOf({ flow, granted, deliver, over }: Opening, stream: Duplex): Outlet {
-  return createOutlet({
-    flow, credit: granted, deliver, over, pause: () => stream.pause(), resume: () => stream.resume(),
-  });
 }
 
 interface Program {
@@ -212,7 +158,7 @@ async function end(docker: Dockerode, pid: Promise<number>, container: string, g
 }
 
 /** Whether that number is, on this machine, a process of the container: the engine may be elsewhere. */
-function isInside(pid: number, container: string): boolean {
+export function isInside(pid: number, container: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(container);
   } catch {

@@ -9,11 +9,34 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
+import { messageOf, statusOf } from './facts.ts';
 
 export interface HostCredentials {
   readonly credentials: readonly RegistryCredential[];
   /** Reported only if the pull fails, because a public image needs no credentials. They never quote a secret. */
   readonly problems: readonly string[];
+}
+
+/** Tries the pod's credentials, then the host's, then none. If all fail, the error's cause is the first failure. */
+export async function pullWithCredentials<Result>(
+  image: string, ofPod: readonly RegistryCredential[], pullAs: (credential: RegistryCredential | null) => Promise<Result>,
+): Promise<Result> {
+  const errors: unknown[] = [];
+  async function* candidates(): AsyncGenerator<RegistryCredential | null> {
+    yield* ofPod;
+    const host = await hostCredentials(image);
+    yield* [...host.credentials, null];
+    errors.push(...host.problems);
+  }
+  for await (const credential of candidates()) {
+    try {
+      return await pullAs(credential);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  const [cause] = errors;
+  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), { statusCode: statusOf(cause) });
 }
 
 /** Reads the configuration on every call, so that a login takes effect without a restart. */

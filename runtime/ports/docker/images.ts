@@ -7,36 +7,35 @@ import type Dockerode from 'dockerode';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { builtinImages, imageArchive } from '../image/archive.ts';
 import type { BuiltinImage } from '../image/archive.ts';
-import { messageOf, statusOf } from './facts.ts';
-import { hostCredentials, serverAddress } from './host-credentials.ts';
+import { statusOf } from './facts.ts';
+import { pullWithCredentials, serverAddress } from './host-credentials.ts';
+import { ignoring } from './idempotent.ts';
+import type { ImageStore } from '../own-images.ts';
+
+export function dockerImages(docker: Dockerode): ImageStore {
+  return {
+    pull: (name, credentials) => pull(docker, name, credentials),
+    list: async () => (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) =>
+      ({ id: Id, tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'), sizeBytes: Size })),
+    inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),
+    async remove({ id, tags }) {
+      // Without `force`, the engine refuses to remove an image that has several tags by its ID.
+      for (const reference of [...tags.slice(1), id]) {
+        await ignoring([404], docker.getImage(reference).remove({ noprune: true }));
+      }
+    },
+  };
+}
 
 /** Empty if the engine doesn't have the image. */
 export const imageId = async (docker: Dockerode, image: string): Promise<string> =>
   (await inspect(docker, image))?.Id ?? '';
 
-/** Tries the pod's credentials, then the host's, then none. Returns the image's id. */
+/** Returns the image's id. */
 export async function pull(docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = []): Promise<string> {
   const builtin = builtinImages.find(({ name }) => name === image);
   if (builtin !== undefined) return load(docker, builtin);
-  const errors: unknown[] = [];
-  async function pullsWithAny(credentials: readonly (RegistryCredential | null)[]): Promise<boolean> {
-    for (const credential of credentials) {
-      try {
-        await pullAs(docker, image, credential);
-        return true;
-      } catch (error) {
-        errors.push(error);
-      }
-    }
-    return false;
-  }
-  if (!await pullsWithAny(ofPod)) {
-    const host = await hostCredentials(image);
-    if (!await pullsWithAny([...host.credentials, null])) {
-      const messages = new Set([...errors.map(messageOf), ...host.problems]);
-      throw Object.assign(new Error([...messages].join('; ')), { statusCode: statusOf(errors[0]) });
-    }
-  }
+  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential));
   return arrivedImageId(docker, image);
 }
 

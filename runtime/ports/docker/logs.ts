@@ -13,13 +13,9 @@ import { label, messageOf } from './facts.ts';
 import { createLogCursor } from './log-cursor.ts';
 import { endsLine, parseLogRecords } from './log-records.ts';
 import type { LogRecord } from './log-records.ts';
+import type { OpenLog } from '../engine-port.ts';
 
-export interface DockerLog {
-  credit(bytes: number): void;
-  /** Call before removing a container or a sandbox. If this log would go with it, waits briefly for the reader. */
-  drain(id: string): Promise<void>;
-  close(): void;
-}
+export type DockerLog = OpenLog;
 
 interface Modem { dial(options: object, done: (error: Error | null, stream: Readable) => void): void }
 

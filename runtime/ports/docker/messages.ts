@@ -11,7 +11,8 @@ import { containerFact, label, lifeOf } from './facts.ts';
 import type { Labels } from './facts.ts';
 
 /** As in Kubernetes: bytes of the file, or bytes and lines of the log. */
-const fileBytesMax = 4_096, logBytesMax = 2_048, logLinesMax = 80;
+const fileBytesMax = 4_096;
+export const logBytesMax = 2_048, logLinesMax = 80;
 
 /** What Docker says of a container, with its last words. */
 export type FactOf = (info: Dockerode.ContainerInspectInfo) => Promise<ContainerFact>;
@@ -47,7 +48,7 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
   };
 }
 
-function firstBytes(path: string): string {
+export function firstBytes(path: string): string {
   let file: number;
   try {
     file = openSync(path, 'r');

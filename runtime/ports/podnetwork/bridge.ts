@@ -30,7 +30,7 @@ function joinBridge(veth: string, bridge: string): readonly string[] {
 export interface Sandbox { readonly id: string; readonly pid: number; readonly ip: string }
 
 /** There is one link per address, so two namespaces can never answer for the same pod. */
-const vethName = (ip: string): string => `veth${shortHash(ip).slice(0, 11)}`;
+export const vethName = (ip: string): string => `veth${shortHash(ip).slice(0, 11)}`;
 
 /** Goes into the link's alias, and tells which sandbox holds its other end. */
 const tagOf = ({ id, pid }: Sandbox): string => shortHash(`${id}/${pid}`);

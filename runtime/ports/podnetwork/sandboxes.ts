@@ -13,6 +13,10 @@ export interface SandboxNetwork {
   allocate(uid: string, inUse: readonly Lease[]): Promise<string | null>;
   /** Connects a running sandbox unless it is connected. The pod's rules are in force before its link is up. */
   attach(sandbox: RunningSandbox): Promise<void>;
+  /** For a runtime that connects sandboxes itself: puts the pod's rules in force, and returns the bridge. */
+  prepare(lease: Lease): Promise<Bridge>;
+  /** Records the address of such a sandbox. False if it no longer belongs to this node. */
+  adopt(lease: Lease): boolean;
 }
 
 export interface RunningSandbox extends Lease { readonly id: string; readonly pid: number }
@@ -33,24 +37,34 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
   const attachments = new Map<string, { readonly process: string; readonly done: Promise<void> }>();
 
   async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
-    leases.adopt({ uid, ip });
     if (await isConnected({ id, pid, ip })) return;
+    await connect(await prepare({ uid, ip }), { id, pid, ip });
+  }
+
+  async function prepare({ uid, ip }: Lease): Promise<Bridge> {
     const bridge = await keeper.bridgeFor(uid);
     if (bridge === null || !contains(bridge.subnet, ip)) throw outsideSubnet(ip);
     await keeper.loadRules();
-    await connect(bridge, { id, pid, ip });
+    return bridge;
+  }
+
+  function adopt({ uid, ip }: Lease): boolean {
+    // A Node that was deleted and has registered again has a new subnet, and another node may get the old one.
+    const subnet = keeper.subnet();
+    if (subnet !== null && !contains(subnet, ip)) return false;
+    leases.adopt({ uid, ip });
+    return true;
   }
 
   return {
+    prepare, adopt,
     settled: () => keeper.bridgeFor(null).catch(() => null),
     async allocate(uid, inUse) {
       const bridge = await keeper.bridgeFor(uid);
       return bridge === null ? null : leases.allocate(bridge.subnet, uid, inUse);
     },
     attach(sandbox) {
-      // A Node that was deleted and has registered again has a new subnet, and another node may get the old one.
-      const subnet = keeper.subnet();
-      if (subnet !== null && !contains(subnet, sandbox.ip)) return Promise.reject(outsideSubnet(sandbox.ip));
+      if (!adopt(sandbox)) return Promise.reject(outsideSubnet(sandbox.ip));
       const process = `${sandbox.id}/${sandbox.pid}`, known = attachments.get(sandbox.ip);
       if (known?.process === process) return known.done;
       const done = attach(sandbox);

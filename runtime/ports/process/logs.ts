@@ -21,6 +21,8 @@ export interface LogSource {
   readonly mergesStreams?: boolean;
   /** Nothing will be appended any more. */
   ended(): boolean;
+  /** The older file may still grow, so the reader must not move on from it yet. */
+  isRotating?(): boolean;
   /** `error`: what the program wrote to its standard error. */
   chunk(data: Uint8Array, error: boolean): void;
   end(error: string | null): void;
@@ -58,7 +60,7 @@ export function createLogReader(source: LogSource, options: LogOptions, credit: 
 
   /** Sends one batch of records, and leaves the next to a later turn of the event loop. */
   function pump(): void {
-    if (closed || nextTurn !== null) return;
+    if (closed || nextTurn !== null || source.isRotating?.()) return;
     try {
       // Asked before reading: what is appended after that is read the next time.
       const isLast = !options.follow || source.ended();

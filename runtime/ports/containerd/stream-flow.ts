@@ -1,0 +1,94 @@
+// Carries a flow over a SPDY connection to containerd's streaming server. That server also speaks WebSocket, but in a
+// version that can't signal the end of input.
+
+import { once } from 'node:events';
+import { request as httpRequest } from 'node:http';
+import type { Socket } from 'node:net';
+import type { FlowEnd } from '../../../cluster/flow.ts';
+import { containerdLimits } from '../../../cluster/limits/containerd.ts';
+import { createFrameReader, dataHead, ping, synStream } from '../../spdy/frames.ts';
+import type { Frame } from '../../spdy/frames.ts';
+import { headerBlock } from '../../spdy/headers.ts';
+import type { OpenFlow } from '../flows/dial.ts';
+import { give } from '../flows/pipe.ts';
+import { outletOf } from '../flows/table.ts';
+import type { Opening } from '../flows/table.ts';
+
+export interface StreamRequest {
+  readonly url: string;
+  readonly protocol: string;
+  /** The types of the streams to open. */
+  readonly streams: readonly string[];
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** `endOf` gets what the server wrote to the error stream. It is not called for a flow that the client has closed. */
+export async function streamFlow(
+  opening: Opening, request: StreamRequest, endOf: (status: string) => FlowEnd,
+): Promise<OpenFlow> {
+  const { streams, headers } = request;
+  const socket = await upgrade(request);
+  const outlet = outletOf(opening, socket);
+  const reader = createFrameReader();
+  // A client's streams have odd ids.
+  const idOf = (type: string): number => 2 * streams.indexOf(type) + 1;
+  const typeOf = (id: number): string | undefined => streams[(id - 1) / 2];
+  let input = streams.find((type) => type === 'stdin' || type === 'data');
+  let status = Buffer.alloc(0);
+
+  function receive(frame: Frame): void {
+    if (frame.type === 'ping') socket.write(ping(frame.id));
+    if (frame.type !== 'data' && frame.type !== 'rst-stream') return;
+    const type = typeOf(frame.stream);
+    if (frame.type === 'data') {
+      if (type !== 'error') outlet.push(type === 'stderr' ? 'stderr' : 'stdout', frame.data);
+      else if (status.length < containerdLimits.streamStatusBytesMax) status = Buffer.concat([status, frame.data]);
+    }
+    // The server ends the error stream after all output.
+    if (type === 'error' && (frame.type === 'rst-stream' || frame.fin)) socket.destroy();
+  }
+
+  const onClose = (): void => outlet.end(endOf(status.toString()));
+  socket.on('close', onClose).on('error', () => undefined).on('data', (chunk: Buffer) => {
+    reader.push(chunk);
+    for (let frame = reader.next(); frame !== null; frame = reader.next()) {
+      if (frame.type === 'error') return void socket.destroy();
+      receive(frame);
+    }
+  });
+  socket.write(Buffer.concat(streams.map((streamtype, index) =>
+    synStream(idOf(streamtype), headerBlock({ ...headers, streamtype }, index === 0)))));
+
+  return {
+    input(given) {
+      if (given.type === 'resize') {
+        const size = Buffer.from(JSON.stringify({ Width: given.columns, Height: given.rows }));
+        if (streams.includes('resize')) socket.write(Buffer.concat([dataHead(idOf('resize'), size.length, false), size]));
+      } else if (given.type === 'data') {
+        if (input !== undefined) socket.write(dataHead(idOf(input), given.data.length, false));
+        give(opening.flow, input === undefined ? null : socket, given.data, opening.deliver);
+      } else if (input !== undefined) {
+        socket.write(dataHead(idOf(input), 0, true));
+        input = undefined;
+      }
+    },
+    credit: (bytes) => outlet.credit(bytes),
+    close() {
+      outlet.close();
+      socket.off('close', onClose).destroy();
+    },
+  };
+}
+
+async function upgrade({ url, protocol }: StreamRequest): Promise<Socket> {
+  if (!url.startsWith('http:')) throw new Error('TLS streams are not supported; turn off enable_tls_streaming in containerd');
+  const request = httpRequest(url, {
+    method: 'POST', agent: false, timeout: containerdLimits.callTimeoutMs,
+    headers: { 'Connection': 'Upgrade', 'Upgrade': 'SPDY/3.1', 'X-Stream-Protocol-Version': protocol },
+  });
+  request.on('timeout', () => request.destroy(new Error('containerd\'s streaming server does not answer')));
+  request.on('response', ({ statusCode }) => request.destroy(new Error(`containerd refused the stream (HTTP ${statusCode})`)));
+  const [, socket, head] = await once(request.end(), 'upgrade') as [unknown, Socket, Buffer];
+  socket.unshift(head);
+  return socket.setTimeout(0).setNoDelay();
+}
