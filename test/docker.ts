@@ -30,8 +30,8 @@ const applets = [
   'md5sum', 'kill',
 ];
 
-/** Makes the image of Debian's static busybox in the engine, under `name`; its id. */
-export async function makeBusybox(docker: Dockerode, name = busybox): Promise<string> {
+/** A tar stream of the test image's file system. */
+export function busyboxFiles(): ReturnType<typeof pack> {
   const path = ['/bin/busybox', '/usr/bin/busybox'].find((each) => existsSync(each));
   if (path === undefined) throw new Error('/bin/busybox, which test images are made of, is missing');
   const out = pack();
@@ -39,9 +39,13 @@ export async function makeBusybox(docker: Dockerode, name = busybox): Promise<st
   for (const applet of applets) out.entry({ name: `bin/${applet}`, type: 'symlink', linkname: 'busybox' });
   out.entry({ name: 'tmp', type: 'directory', mode: 0o1777 });
   out.finalize();
-  const [repo = name, tag = 'latest'] = name.split(/:(?=[^:/]+$)/);
-  const progress = await docker.importImage(Readable.from(out), {
-    repo, tag, changes: ['ENV PATH=/bin', 'CMD ["/bin/sh"]'],
+  return out;
+}
+
+/** Makes the image of Debian's static busybox in the engine, under `name`; its id. */
+export async function makeBusybox(docker: Dockerode, name = busybox): Promise<string> {
+  const progress = await docker.importImage(Readable.from(busyboxFiles()), {
+    repo: name, changes: ['ENV PATH=/bin', 'CMD ["/bin/sh"]'],
   });
   await finished(docker, progress);
   return (await docker.getImage(name).inspect()).Id;

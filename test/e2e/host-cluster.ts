@@ -12,6 +12,7 @@ import { makeBusybox } from '../docker.ts';
 import { until } from './cluster.ts';
 import { startHosts } from './hosts.ts';
 import type { Host, HostsOptions, Namespace } from './hosts.ts';
+import type { Containerd } from '../containerd.ts';
 
 export const shoalCommand = [process.execPath, fileURLToPath(new URL('../../runtime/cli/shoal.ts', import.meta.url))];
 
@@ -37,6 +38,8 @@ export interface HostCluster {
 }
 
 export interface HostClusterOptions extends HostsOptions {
+  /** Default: Docker. */
+  readonly runtime?: 'containerd' | 'docker';
   /** Further flags for every peer. */
   readonly flags?: readonly string[];
   /** The command to found the cluster with, such as that of an older release. */
@@ -54,7 +57,18 @@ const pollMs = 500;
 /** Every engine gets the busybox test image. */
 export async function startHostCluster(options: HostClusterOptions): Promise<HostCluster> {
   const { flags = [], shoal = shoalCommand } = options;
-  const hosts = await startHosts(options);
+  const onContainerd = options.runtime === 'containerd';
+  const docker = options.docker ?? !onContainerd;
+  const hosts = await startHosts({ ...options, docker });
+  const daemons: Containerd[] = [];
+  async function runtimeFlags(host: Host): Promise<string[]> {
+    if (!onContainerd) return [];
+    const { startContainerd } = await import('../containerd.ts');
+    const dir = join(host.dir, 'cri');
+    const daemon = await startContainerd(dir, (command) => host.spawn(command, join(dir, 'log')));
+    daemons.push(daemon);
+    return ['--runtime', 'containerd', '--container-runtime-endpoint', daemon.socket];
+  }
   const peers = hosts.all.map(peerOn);
   function peer(n: number): HostPeer {
     const found = peers[n - 1];
@@ -63,17 +77,19 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
   }
   async function close(): Promise<void> {
     await Promise.all(peers.map((each) => each.stop('SIGKILL')));
+    await Promise.all(daemons.map((daemon) => daemon.close()));
     // Tokens and Secrets are kept in memory, outside the hosts' directories.
     for (const { dir } of peers) await removePodVolumes({ dir: join(dir, 'shoal'), log: console.log });
     await hosts.close();
   }
   try {
     const first = peer(1);
-    const images = options.docker === false ? [] : peers.map(({ docker }) => makeBusybox(docker));
-    await Promise.all([...images, options.found?.(first, peers.slice(1)) ?? first.start([...shoal, 'start', ...flags])]);
+    const images = docker ? peers.map((each) => makeBusybox(each.docker)) : [];
+    const founding = [...shoal, 'start', ...flags, ...await runtimeFlags(first)];
+    await Promise.all([...images, options.found?.(first, peers.slice(1)) ?? first.start(founding)]);
     const token = await first.ok([...shoal, 'token', 'create', '--kubeconfig', first.kubeconfig]);
     const joining = [...shoal, 'join', `${first.ip}:7443`, '--token', token, ...flags];
-    await Promise.all(peers.slice(1).map((each) => each.start(joining)));
+    await Promise.all(peers.slice(1).map(async (each) => each.start([...joining, ...await runtimeFlags(each)])));
     await until('all nodes to be ready', async () =>
       (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length, patienceMs);
   } catch (error) {

@@ -35,17 +35,23 @@ export function tinyBytes(arch: string): Buffer {
 }
 
 /** An archive in the format of `docker save`, the image's id in the classic store, and its layer's digest. */
-export async function imageArchive(image: BuiltinImage,
-  arch: string): Promise<{ archive: Buffer; id: string; layer: string }> {
+export interface ImageArchive { archive: Buffer; id: string; layer: string }
+
+export async function imageArchive(image: BuiltinImage, arch: string): Promise<ImageArchive> {
   const layer = await tar([{ name: 'tiny', data: tinyBytes(arch), mode: 0o755 }]);
+  return layerArchive(image.name, layer, arch, { Entrypoint: image.entrypoint, Cmd: image.command, WorkingDir: '/' });
+}
+
+/** An image of one layer. `settings` has the command, the environment and so on. */
+export async function layerArchive(name: string, layer: Buffer, arch: string, settings: object): Promise<ImageArchive> {
   const config = Buffer.from(JSON.stringify({
     architecture: arch, os: 'linux', created: '1970-01-01T00:00:00Z',
-    config: { Entrypoint: image.entrypoint, Cmd: image.command, WorkingDir: '/' },
+    config: settings,
     rootfs: { type: 'layers', diff_ids: [`sha256:${sha256(layer)}`] },
     history: [{ created: '1970-01-01T00:00:00Z', created_by: 'shoal' }],
   }));
   const digest = sha256(config);
-  const manifest = [{ Config: `${digest}.json`, RepoTags: [image.name], Layers: ['layer/layer.tar'] }];
+  const manifest = [{ Config: `${digest}.json`, RepoTags: [name], Layers: ['layer/layer.tar'] }];
   const archive = await tar([
     { name: `${digest}.json`, data: config, mode: 0o644 },
     { name: 'layer/layer.tar', data: layer, mode: 0o644 },
