@@ -28,6 +28,8 @@ export interface ClusterOptions {
   readonly runtime: 'docker' | 'process';
   /** All serve their API on the same port, each on its own address, as on machines of their own. */
   readonly oneApiPort?: boolean;
+  /** More flags for every peer. */
+  readonly flags?: readonly string[];
 }
 
 const commonApiPort = 16443;
@@ -204,7 +206,7 @@ async function newPeer(
 ): Promise<NewPeer> {
   const flags = await flagsOf(join(home, name), name, hostIP, options);
   const listen = flags[flags.indexOf('--listen') + 1] ?? '';
-  return { peer: createPeerProcess(join(home, name), name, hostIP, listen), flags };
+  return { peer: createPeerProcess(join(home, name), name, hostIP, listen), flags: [...flags, ...options.flags ?? []] };
 }
 
 /** The words that join a cluster through one of its peers. */

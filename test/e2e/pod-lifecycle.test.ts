@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { isReady } from '../../cluster/objects/conditions.ts';
 import { busybox, makeBusybox, needingDocker } from '../docker.ts';
 import { clusterTests, until } from './cluster.ts';
+import { nodeFeatureTests, nodeFlags } from './node-features.ts';
 
 const pods = '/api/v1/namespaces/default/pods';
 const sh = (script) => ['sh', '-c', script];
@@ -27,7 +28,7 @@ const suites = { process: suite('process'), docker: suite('docker') };
 const registers = { process: suites.process, docker: await needingDocker(suites.docker) };
 
 for (const [runtime, test] of Object.entries(suites)) {
-  const on = clusterTests(test, { peers: 1, runtime }, registers[runtime]);
+  const on = clusterTests(test, { peers: 1, runtime, flags: await nodeFlags(runtime) }, registers[runtime]);
   const image = runtime === 'docker' ? busybox : 'shoal.dev/host:1';
   const inWeb = (peer, script) => peer.kubectlOk('exec', 'web', '-c', 'main', '--', ...sh(script));
 
@@ -96,6 +97,8 @@ for (const [runtime, test] of Object.entries(suites)) {
     const own = ['pid', 'ipc'].map((name) => readlinkSync(`/proc/self/ns/${name}`));
     assert.is(await peer.kubectlOk('logs', 'host'), `17\n${own.join('\n')}\n`);
   });
+
+  nodeFeatureTests(on, { runtime, image, create, waitFor });
 
   on('a pod over its storage limit is evicted', async (cluster) => {
     const { status } = await waitFor(cluster.peer(1), 'greedy', 'evicted', (pod) => pod.status.reason === 'Evicted');

@@ -7,9 +7,9 @@ import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady }
 import type { Scene } from './world.ts';
 
 /** By name and labels, as they are written. */
-function figuresOf(scene: Scene, peer: number): ReadonlyMap<string, number> {
+function figuresOf(scene: Scene, peer: number, path = '/metrics'): ReadonlyMap<string, number> {
   let text = '';
-  scene.world.request(peer, { method: 'GET', path: '/metrics', query: '', headers: {}, body: null }, {
+  scene.world.request(peer, { method: 'GET', path, query: '', headers: {}, body: null }, {
     answer: ({ status, body }) => { text = `${status}\n${body}`; }, broken: () => undefined,
   });
   scene.until('/metrics', () => text !== '', 10_000);
@@ -38,6 +38,11 @@ test('each peer tells of itself, and who leads of what waits', () => {
   assert.is(sum('kubelet_running_pods'), 3);
   assert.is(sum('kubelet_running_containers{container_state="running"}'), 3);
   assert.is(sum('shoal_is_leader'), 1);
+  for (const { metadata, spec } of scene.pods().filter(isReady)) {
+    const relayed = [...figuresOf(scene, 1, `/api/v1/nodes/${spec.nodeName}/proxy/metrics/cadvisor`)];
+    const shares = relayed.filter(([series]) => series.startsWith('container_spec_cpu_shares') && series.includes(metadata.name));
+    assert.equal(shares.map(([, value]) => value), [102]);
+  }
   for (const [at, figures] of all.entries()) {
     assert.is(figures.has('scheduler_pending_pods{queue="active"}'), at === leader - 1);
     assert.is(figures.get('apiserver_storage_objects{resource="pods"}'), 4);

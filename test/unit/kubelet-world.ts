@@ -43,7 +43,6 @@ export interface KubeletWorld {
 export interface WorldOptions {
   readonly seed?: number;
   readonly runtime?: string;
-  readonly settings?: object;
   /** What the pressure port answers. Without it the node has no such port. */
   readonly reading?: object;
   readonly faults?: Partial<ContainerFaults>;
@@ -131,7 +130,6 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
       self: {
         id: peerId('id-1'), name: nodeName('n1'), hostIP: '10.0.0.1', version: 'v1.36.0',
         labels: { 'shoal.dev/api-port': '6443', zone: 'a' },
-        kubelet: options.settings,
         nodeInfo: { containerRuntimeVersion: `${options.runtime ?? 'simulated'}://1` },
         capacity: options.capacity ?? { cpuMilli: 4000, memoryBytes: 8 * 2 ** 30, pods: 110 },
       },
