@@ -71,6 +71,37 @@ onDockerOnly('it is told whether the engine answers', async (harness) => {
 
 const withRegistry = needingRegistry(test, register);
 
+withRegistry('docker: removes only the images that it pulled and nobody else uses', async () => {
+  const harness = await onDocker(), registry = await startRegistry();
+  const removable = async () => (await harness.call({ call: 'list-images' })).images.map((each) => each.id);
+  const pull = (name) => harness.call({ call: 'pull', image: `${registry.address}/${name}` });
+  const owners = 'shoal.test/owners';
+  try {
+    const id = await makeBusybox(docker, `${owners}:1`);
+    for (const name of ['one:1', 'two:1']) await registry.push(docker, `${owners}:1`, name);
+    await pull('one:1');
+    assert.equal(await removable(), [], 'the engine had it under another name');
+    await harness.fails({ call: 'remove-image', id });
+
+    await docker.getImage(id).remove({ force: true });
+    for (const name of ['one:1', 'two:1']) await pull(name);
+    await harness.killPeer();
+    await harness.startPeer();
+    assert.equal(await removable(), [id]);
+    await docker.getImage(id).tag({ repo: owners });
+    assert.equal(await removable(), [], 'the owner has tagged it');
+    await docker.getImage(owners).remove();
+    const container = await docker.createContainer({ Image: id });
+    assert.equal(await removable().finally(() => container.remove()), [], 'the owner uses it');
+
+    await harness.call({ call: 'remove-image', id });
+    assert.is((await harness.call({ call: 'image', image: id })).value, '');
+  } finally {
+    await registry.stop();
+    await harness.close();
+  }
+});
+
 withRegistry('docker: pulls from a registry, and tells its errors', async () => {
   const harness = await onDocker(), registry = await startRegistry();
   const name = `${registry.address}/contract/page:1`;

@@ -26,7 +26,7 @@ export function nodeFeatureTests(on, { runtime, image, create, waitFor }) {
     await waitFor(peer, 'sized', 'ready', isReady);
     for (const [cpu, mebibytes] of [[500, 128], [400, 32]]) {
       const resources = size(`${cpu}m`, `${mebibytes}Mi`), patch = { spec: { containers: [{ name: 'main', resources }] } };
-      await peer.kubectlOk('patch', 'pod', 'sized', '--subresource=resize', '-p', JSON.stringify(patch));
+      await peer.api.json('PATCH', '/api/v1/namespaces/default/pods/sized/resize', patch);
       const { status } = await waitFor(peer, 'sized', 'resized', (pod) =>
         pod.status.containerStatuses[0].resources.limits.cpu === `${cpu}m`);
       assert.is(status.containerStatuses[0].restartCount, 0);

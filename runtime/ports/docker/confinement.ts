@@ -18,6 +18,7 @@ export async function confinement(
 ): Promise<Confinement & { readonly user: string }> {
   const { security = {} } = spec, { capabilities, groups, noNewPrivileges, unconfined } = security;
   const { seccompProfile, appArmor = 'runtime/default' } = security;
+  if ((security.appArmor ?? 'unconfined') !== 'unconfined') await requireAppArmor(docker);
   return {
     user: await userOf(docker, spec),
     CapAdd: [...capabilities?.add ?? []], CapDrop: [...capabilities?.drop ?? []],
@@ -30,6 +31,13 @@ export async function confinement(
       ...appArmor === 'runtime/default' ? [] : [`apparmor=${appArmor.replace(/^localhost\//, '')}`],
     ],
   };
+}
+
+/** An engine without AppArmor, such as a rootless one, would ignore the profile. */
+async function requireAppArmor(docker: Dockerode): Promise<void> {
+  const { SecurityOptions: options } = await docker.info() as { SecurityOptions?: string[] };
+  if (options?.some((option) => option.startsWith('name=apparmor'))) return;
+  throw new ConfigProblem('Cannot enforce AppArmor: the container engine runs without it');
 }
 
 /** The engine takes the profile itself, not its path. */
