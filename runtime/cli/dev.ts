@@ -26,7 +26,7 @@ import { portMax, WrongCall } from './arguments.ts';
 import { openClient } from './client.ts';
 import type { Answer, Client } from './client.ts';
 import { emptied } from './emptied.ts';
-import { freePort } from './free-port.ts';
+import { freePort } from '../free-port.ts';
 import { hello } from './hello.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';

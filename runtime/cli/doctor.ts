@@ -16,7 +16,7 @@ import { hostOf } from '../ports/libp2p/addresses.ts';
 import { isLinuxRoot } from '../ports/podnetwork/command.ts';
 import { readSettings } from '../settings.ts';
 import type { Settings } from '../settings.ts';
-import { mustBeFree } from './free-port.ts';
+import { mustBeFree } from '../free-port.ts';
 import { runningPeer } from './pid.ts';
 import { merged } from './start.ts';
 import type { StartFlags } from './start.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { deviceOf, hasDevice, hostAddresses } from '../interfaces.ts';
 import { hostOf } from '../ports/libp2p/addresses.ts';
 import type { Settings } from '../settings.ts';
-import { isOwnAddress } from './free-port.ts';
+import { isOwnAddress } from '../free-port.ts';
 
 type NodeAddress = Pick<Settings, 'hostIP' | 'hostIPSource' | 'hostDevice'>;
 

@@ -19,7 +19,7 @@ import { reportAbandoned } from './abandoned.ts';
 import { WrongCall } from './arguments.ts';
 import { prepareToRejoin } from './emptied.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
-import { isOwnAddress, mustBeFree } from './free-port.ts';
+import { isOwnAddress, mustBeFree } from '../free-port.ts';
 import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
 import { policySetting } from '../scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ContainersEvent } from '../../cluster/ports.ts';
-import { mustBeFree } from '../../runtime/cli/free-port.ts';
+import { mustBeFree } from '../../runtime/free-port.ts';
 import { openContainers } from '../../runtime/ports/containers.ts';
 
 test('a port that somebody holds is named, and the flag that chooses another', async () => {
