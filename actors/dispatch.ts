@@ -97,6 +97,7 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
       case 'flow-open': case 'flow-input': case 'flow-output': case 'flow-credit': case 'flow-close':
         return api.flows.message(from, message);
       case 'actors-ask': case 'actors-reply': return api.actors.message(from, message);
+      case 'page-ask': case 'page-reply': return api.pages.message(from, message);
       case 'usage-ask': case 'usage-reply': return api.usages.message(from, message);
       case 'join': return core.trace('wire', 'misplaced', { from });
       default: return unreachable(message);

@@ -25,7 +25,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
   return {
     self: {
       id: core.self, name: nodeName(config.name), hostIP: config.hostIP, version: config.version,
-      capacity: config.capacity, labels: config.labels,
+      capacity: config.capacity, labels: config.labels, kubelet: config.kubelet,
       nodeInfo: { ...config.nodeInfo, 'shoal.dev/api-port': String(config.apiPort) },
     },
     clock, host, callouts,

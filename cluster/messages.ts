@@ -66,6 +66,9 @@ export type PeerMessage =
   /** The leader asks for the highest feature level that a member supports. Release 0.1.0 doesn't answer. */
   | { readonly kind: 'level-ask'; readonly id: number }
   | { readonly kind: 'level-reply'; readonly id: number; readonly maxLevel: number }
+  /** Asks for one of the kubelet's pages, such as /metrics/cadvisor. `status` is an HTTP status. */
+  | { readonly kind: 'page-ask'; readonly id: string; readonly path: string }
+  | { readonly kind: 'page-reply'; readonly id: string; readonly status: number; readonly text: string }
   /** What does your machine use, and, if `pods`, what do the pods on it? */
   | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean }
   /** Null: it could not be measured. */

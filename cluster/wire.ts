@@ -31,6 +31,7 @@ import {
   packInput, packOutput, packStreams, readInput, readOutput, readStreams,
 } from './wire/flow.ts';
 import { packUsage, readUsage } from './wire/usage.ts';
+import { kubeletPageLimits } from './limits/kubelet-pages.ts';
 
 export { isRefusal };
 export type { WireRefusal };
@@ -104,7 +105,7 @@ const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
-  'level-ask', 'level-reply',
+  'level-ask', 'level-reply', 'page-ask', 'page-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -137,6 +138,8 @@ function packMessage(m: PeerMessage): Plain {
     case 'actors-reply': return [kind, m.id, m.report];
     case 'level-ask': return [kind, m.id];
     case 'level-reply': return [kind, m.id, m.maxLevel];
+    case 'page-ask': return [kind, m.id, m.path];
+    case 'page-reply': return [kind, m.id, m.status, m.text];
     case 'usage-ask': return [kind, m.id, m.pods];
     case 'usage-reply': return [kind, m.id, m.usage === null ? null : packUsage(m.usage)];
     default: return unreachable(m);
@@ -205,6 +208,12 @@ function readMessage(fields: Fields): PeerMessage {
       return { kind, id: readStream(fields), report: fields.text('report', dashboardLimits.actorReportCharsMax) };
     case 'level-ask': return { kind, id: fields.integer('id') };
     case 'level-reply': return { kind, id: fields.integer('id'), maxLevel: fields.integer('maxLevel') };
+    case 'page-ask': return { kind, id: readStream(fields), path: fields.text('path', kubeletPageLimits.pathLengthMax) };
+    case 'page-reply':
+      return {
+        kind, id: readStream(fields), status: fields.integer('status'),
+        text: fields.text('text', kubeletPageLimits.pageBytesMax),
+      };
     case 'usage-ask': return { kind, id: fields.integer('id'), pods: fields.flag('pods') };
     case 'usage-reply':
       return { kind, id: fields.integer('id'), usage: fields.orNull((f) => whole(f, readUsage)) };

@@ -21,6 +21,7 @@ export interface ApiOptions {
   readonly settings: Settings;
   readonly peer: Pick<Peer, 'id' | 'state' | 'log'>;
   readonly clients: Clients;
+  readonly kubeletPort?: number | undefined;
   /** The CA on disk, if there is a usable one. */
   readonly trust: Trust | null;
   readonly log: (line: string) => void;
@@ -39,7 +40,7 @@ const checkMs = 60_000;
 /** How often the kubeconfig's contexts are compared with the members. */
 const contextsMs = 1_000;
 
-export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptions): Api {
+export function createApi({ dir, settings, peer, clients, trust, log, kubeletPort }: ApiOptions): Api {
   const serving = Promise.withResolvers<void>();
   const isJoining = settings.join !== null;
   let listening = false, issuedAtMs = -Infinity, work = Promise.resolve();
@@ -76,6 +77,7 @@ export function createApi({ dir, settings, peer, clients, trust, log }: ApiOptio
     clients.renew(ca, chain);
     for (const host of listening ? [] : settings.apiHosts) {
       await clients.listen({ host, port: settings.apiPort, ca, serving: chain });
+      if (kubeletPort) await clients.listen({ host, port: kubeletPort, ca, serving: chain, kubeletOf: settings.name });
     }
     keepTrust(dir, current);
     credentials = { ca, admin: await adminCertificate(authority, peer.id) };

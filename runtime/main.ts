@@ -51,6 +51,7 @@ import type { Membership, Settings } from './settings.ts';
 import { thisRelease } from '../cluster/release.ts';
 import { releaseInfo } from '../cluster/objects/node-release.ts';
 import type { Family } from '../cluster/metrics.ts';
+import { kubeletSettings } from './kubelet-settings.ts';
 
 export interface RunningPeer {
   readonly peer: Peer;
@@ -93,6 +94,7 @@ export async function startPeer(dir: string, given: Settings,
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
+  const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
   const clients = createClients(events.deliver);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
   const dns = createDns({ deliver: events.deliver, log });
@@ -134,11 +136,13 @@ export async function startPeer(dir: string, given: Settings,
       writeSettings(dir, { ...settings, join: null, membership });
     }
   };
-  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy }, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, kubelet, metrics, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }
-  const api = createApi({ dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority) });
+  const api = createApi({
+    dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority), kubeletPort: kubelet.port,
+  });
   events.open((event) => {
     peer.deliver(event);
     api.observe(caughtUp);

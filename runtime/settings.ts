@@ -10,6 +10,7 @@ import { hostAddresses } from './interfaces.ts';
 import type { LogSettings } from './logging.ts';
 import type { NetworkConfig } from '../cluster/objects/network-config.ts';
 import type { Thresholds } from '../cluster/ports/pressure.ts';
+import type { KubeletSettings } from '../actors/core/kubelet-settings.ts';
 
 
 export type RuntimeChoice = 'auto' | 'docker' | 'containerd' | 'process';
@@ -42,6 +43,9 @@ export interface Settings extends LogSettings {
   readonly memoryBytes: number;
   /** What these two leave out keeps its default. */
   readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
+  readonly kubeletPort?: number | undefined;
+  readonly containerMaxPids?: number | undefined;
+  readonly imageGc?: KubeletSettings['imageGc'];
   readonly evictionHard?: Thresholds | undefined;
   /** How long pods get when the host shuts down, and the part of it that is kept for critical pods. */
   readonly shutdownGraceMs?: number | undefined;

@@ -19,6 +19,7 @@ import { assert } from '../../cluster/assert.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { Family } from '../../cluster/metrics.ts';
+import type { KubeletSettings } from './kubelet-settings.ts';
 
 export interface PeerConfig {
   readonly name: NodeName;
@@ -32,6 +33,7 @@ export interface PeerConfig {
   readonly activationDelayMs?: number;
   readonly capacity: NodeCapacity;
   readonly labels: Readonly<Record<string, string>>;
+  readonly kubelet?: KubeletSettings;
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** How to get in, for a peer whose disk knows no cluster: through which door, with which token. */
   readonly join: { readonly address: string; readonly token: string } | null;

@@ -17,7 +17,7 @@ import type { ActorQueries } from './dashboard/actor-queries.ts';
 import { createDashboardRoutes } from './dashboard/routes.ts';
 import { createFlows } from './flows.ts';
 import type { Flows } from './flows.ts';
-import { metricsPage } from './metrics.ts';
+import { kubeletMetricsPage, metricsPage } from './metrics.ts';
 import type { MetricsSources } from './metrics.ts';
 import { createProxies } from './proxies.ts';
 import type { Proxies } from './proxies.ts';
@@ -29,11 +29,14 @@ import type { LogStreams } from './streams.ts';
 import { createUsages } from './usage.ts';
 import type { Usages } from './usage.ts';
 import { createWatches } from './watches.ts';
+import { createKubeletPages } from './kubelet-pages.ts';
+import type { KubeletPages } from './kubelet-pages.ts';
 
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
   readonly flows: Pick<Flows, 'message' | 'container'>;
   readonly actors: Pick<ActorQueries, 'message'>;
+  readonly pages: Pick<KubeletPages, 'message'>;
   readonly usages: Pick<Usages, 'message' | 'find'>;
   readonly proxies: Pick<Proxies, 'event'>;
   client(event: ClientsEvent): void;
@@ -47,7 +50,7 @@ export interface ApiServer {
 export interface ApiServerDependencies {
   readonly replication: Replication;
   readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
-  readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures'>;
+  readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
   readonly callouts: Callouts;
   readonly runtimeMetrics: MetricsSources['runtime'];
   leaderFigures(): LeaderFigures | null;
@@ -67,6 +70,10 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   });
   const flows = createFlows(core, { send, lives, ended, target: kubelet.target });
   const usages = createUsages(core, { send, lives, measure: kubelet.usage.measure });
+  const pages = createKubeletPages(core, (path, done) => {
+    if (path === '/metrics') done(200, kubeletMetricsPage(core, kubelet.figures(), dependencies.runtimeMetrics()));
+    else kubelet.page(path, done);
+  }, lives);
   const proxies = createProxies(core, { ended, began: (id) => serving.began(id) });
   const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
   const figures = createRequestFigures(core);
@@ -83,7 +90,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     submit: (ops, done) => commands.submit(ops, null, done),
   });
   const serving: Serving = createServing(core, {
-    figures, callouts, proxies, commands, reads, watches, streams, flows, usages, readiness,
+    figures, callouts, proxies, commands, reads, watches, streams, flows, usages, pages, readiness,
     own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () => metricsPage(core, {
       status,
@@ -109,7 +116,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   }
 
   return {
-    logs: streams, actors, flows, usages, proxies, status,
+    logs: streams, actors, flows, usages, pages, proxies, status,
     client: serving.event,
     applied(applied) {
       if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));

@@ -37,6 +37,11 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
   ]);
 }
 
+/** Only the kubelet's part, so that scraping both the API and the kubelet doesn't count requests twice. */
+export function kubeletMetricsPage(core: Core, kubelet: KubeletFigures, runtime: readonly Family[]): string {
+  return metricsText([buildInfo, ...ofKubelet(core, kubelet), ...runtime, ...ofProcess(core.config.process?.() ?? null)]);
+}
+
 const buildInfo: Family = {
   name: 'kubernetes_build_info', type: 'gauge', help: 'Always 1; the labels give the Kubernetes version.',
   samples: [{
@@ -95,13 +100,15 @@ function ofLeader(figures: LeaderFigures | null): readonly Family[] {
   ];
 }
 
-function ofKubelet(core: Core, { pods, containers }: KubeletFigures): readonly Family[] {
+function ofKubelet(core: Core, { pods, containers, startSeconds }: KubeletFigures): readonly Family[] {
   return [
     { name: 'kubelet_node_name', type: 'gauge', help: 'Always 1; the label gives the node name.',
       samples: [{ labels: { node: core.config.name }, value: 1 }] },
     single('kubelet_running_pods', 'gauge', 'Pods with a running sandbox on this node.', pods),
     { name: 'kubelet_running_containers', type: 'gauge', help: 'Containers on this node, by state.',
       samples: samplesOf('container_state', containers) },
+    { name: 'kubelet_pod_start_duration_seconds', type: 'histogram', help: 'Time from seeing a pod until it runs.',
+      samples: startSeconds === undefined ? [] : [{ labels: {}, value: startSeconds }] },
   ];
 }
 

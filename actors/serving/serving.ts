@@ -40,6 +40,7 @@ import { createSlicing } from './slicing.ts';
 import type { Usages } from './usage.ts';
 import type { Watches } from './watches.ts';
 import { createContention } from './contention.ts';
+import type { KubeletPages } from './kubelet-pages.ts';
 
 export interface Serving {
   event(event: ClientsEvent): void;
@@ -60,6 +61,7 @@ export interface ServingParts {
   readonly streams: LogStreams;
   readonly flows: Flows;
   readonly usages: Usages;
+  readonly pages?: Pick<KubeletPages, 'get'>;
   readonly figures: RequestFigures;
   readonly metrics: () => string;
   /** Answers `/shoal/v1/…`, what Kubernetes has no path for; null: not such a path. */
@@ -200,6 +202,9 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         const refusal = forwarding.open(incoming.id, asked.user.name, result.forward);
         return refusal === null ? streams(incoming.id) : respond(incoming.id, refusal);
       }
+      case 'kubelet':
+        if (parts.pages === undefined) return respond(incoming.id, failure(404, 'NotFound', 'this peer has no kubelet'));
+        return parts.pages.get(result.node, result.path, (response) => respond(incoming.id, response));
       case 'usage':
         return parts.usages.find(result.wanted, (found) => respond(incoming.id, result.render(found)));
       default: return unreachable(result);

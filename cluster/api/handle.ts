@@ -42,6 +42,7 @@ import { patchObject, updateObject } from './verbs/update.ts';
 import { measuredObjects } from './verbs/usage.ts';
 import { watchObjects } from './verbs/watching.ts';
 import type { ResourceRoute, Writing } from './model/writing.ts';
+import { kubeletPortPage } from './verbs/kubelet-pages.ts';
 
 /**
  * How fresh the state must be for this request. Reads are linearizable unless the client settles for less
@@ -118,7 +119,7 @@ function answer(
   const elsewhere = proxied(request, query, state);
   if (elsewhere !== null) return elsewhere;
   const registry = registryOf(state), found = route(request.path, registry);
-  if (isProblem(found)) return found;
+  if (isProblem(found)) return kubeletPortPage(request, state) ?? found;
   if (found.type === 'page') {
     return discoveryPage(found.parts, request, query, context, registry, state)
       ?? openapiPage(found.parts, request, query, context, registry, state)

@@ -132,6 +132,8 @@ type Result =
   | { readonly type: 'streams'; readonly streams: StreamsRequest }
   | { readonly type: 'proxy'; readonly proxy: ProxyRequest }
   | { readonly type: 'forward'; readonly forward: ForwardRequest }
+  /** Fetch a page of metrics or statistics from this node's kubelet. */
+  | { readonly type: 'kubelet'; readonly node: string; readonly path: string }
   /** Find out what these nodes use; what is found by then is rendered. */
   | { readonly type: 'usage'; readonly wanted: UsageWanted;
       readonly render: (found: UsageFound) => ApiResponse };

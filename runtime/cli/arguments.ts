@@ -24,7 +24,7 @@ export const port = (text: string): number => between(text, 1, portMax);
 
 export const peers = (text: string): number => between(text, 1, peersMax);
 
-function between(text: string, min: number, max: number): number {
+export function between(text: string, min: number, max: number): number {
   const value = number(text);
   if (value < min || value > max) throw new WrongCall(`Expected a number from ${min} to ${max}.`);
   return value;

@@ -31,8 +31,10 @@ import { removePods } from './remove-pods.ts';
 import { backupSettings } from './backup-flags.ts';
 import type { BackupFlags } from './backup-flags.ts';
 import type { Schedule } from '../backup/schedule.ts';
+import { mergeKubeletFlags } from './kubelet-flags.ts';
+import type { KubeletFlags } from './kubelet-flags.ts';
 
-export interface StartFlags extends BackupFlags, LogSettings, NetworkFlags {
+export interface StartFlags extends KubeletFlags, BackupFlags, LogSettings, NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -110,6 +112,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     cpuMilli: flags.cpu ?? known.cpuMilli,
     memoryBytes: flags.memory ?? known.memoryBytes,
     systemReserved: flags.systemReserved ?? known.systemReserved,
+    ...mergeKubeletFlags(flags, known),
     evictionHard: flags.evictionHard ?? known.evictionHard,
     shutdownGraceMs: flags.shutdownGracePeriod ?? known.shutdownGraceMs,
     shutdownCriticalGraceMs: flags.shutdownGracePeriodCriticalPods ?? known.shutdownCriticalGraceMs,

@@ -28,12 +28,15 @@ import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
 import { createIdleConnections } from './idle.ts';
 import { tendSession } from './sessions.ts';
+import { isKubeletPath } from '../../cluster/api/verbs/kubelet-pages.ts';
 
 export interface ServerOptions {
   readonly host: string;
   readonly port: number;
   readonly ca: string;
   readonly serving: KeyPair;
+  /** Serve only the kubelet's pages of this node. */
+  readonly kubeletOf?: string;
 }
 
 export interface Clients extends ClientsPort {
@@ -178,7 +181,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       open.delete(id);
     },
     async listen(options) {
-      const secure = secureServer(options, serve);
+      const secure = secureServer(options, options.kubeletOf === undefined ? serve : asKubelet(options.kubeletOf, serve));
       secure.maxConnections = limits.clientConnectionsMax;
       secure.on('secureConnection', (socket) => {
         connections.add(socket);
@@ -218,6 +221,12 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
 }
 
 type Serve = (exchange: Exchange, upgrade?: UpgradeExchange | null) => void;
+
+const asKubelet = (node: string, serve: Serve): Serve => (exchange, upgrade) => {
+  const [path = ''] = exchange.target.split('?');
+  if (!isKubeletPath(path)) return exchange.answer(failure(404, 'NotFound', 'the kubelet has no such page'));
+  serve(Object.assign(exchange, { target: `/api/v1/nodes/${node}${path}` }), upgrade);
+};
 
 /** HTTP/2, HTTP/1.1 and its upgrades, all as exchanges. */
 function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {

@@ -162,6 +162,8 @@ const samples: readonly PeerMessage[] = [
   { kind: 'flow-close', flow: '7/3/0' },
   { kind: 'level-ask', id: 7 },
   { kind: 'level-reply', id: 7, maxLevel: 2 },
+  { kind: 'page-ask', id: '3/7', path: '/metrics' },
+  { kind: 'page-reply', id: '3/7', status: 200, text: 'kubelet_running_pods 1' },
   { kind: 'usage-ask', id: 7, pods: true },
   { kind: 'actors-ask', id: '3/7', selectors: ['scheduler', 'controllers/'] },
   { kind: 'actors-reply', id: '3/7', report: '{"actors":[]}' },

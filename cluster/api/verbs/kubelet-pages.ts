@@ -1,32 +1,50 @@
-// What a kubelet serves on its own port. Peers have no such port, so nodes/NAME/proxy answers in its place.
+// The kubelet's pages. Clients reach them through nodes/NAME/proxy, or on the kubelet's port. That port turns /PATH
+// into /api/v1/nodes/NAME/PATH, so that RBAC sees the subresources that a kubelet checks, such as nodes/metrics.
 
 import type { Node } from '../../objects/types.ts';
 import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
 import { methodNotAllowed } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { podsOnNode } from '../../state/query.ts';
+import { get, podsOnNode } from '../../state/query.ts';
 import type { Writing } from '../model/writing.ts';
 import { plainJson, plainText, respond } from '../output/output.ts';
+import { objectKey } from '../../ids.ts';
+import { resources } from '../../objects/objects.ts';
 
-type Page = (writing: Writing, node: Node) => ApiResult | ApiResponse | Problem;
+type Asking = Pick<Writing, 'request' | 'state'>;
+type Page = (asking: Asking, node: Node) => ApiResult | ApiResponse | Problem;
 
 const pages: ReadonlyMap<string, Page> = new Map<string, Page>([
   ['/healthz', health],
   ['/pods', pods],
+  ...['/metrics', '/metrics/cadvisor', '/metrics/probes', '/metrics/resource', '/stats/summary'].map(fromNode),
 ]);
 
-export function kubeletPage(writing: Writing, node: Node, path: string): ApiResult | ApiResponse | Problem {
-  const page = pages.get(path.replace(/\/$/, '')), { method } = writing.request;
+export function kubeletPage(asking: Asking, node: Node, path: string): ApiResult | ApiResponse | Problem {
+  const page = pages.get(path.replace(/\/$/, '')), { method } = asking.request;
   if (page === undefined) return plainText(404, `404 page not found; try ${[...pages.keys()].join(', ')}\n`);
-  return method === 'GET' || method === 'HEAD' ? page(writing, node) : methodNotAllowed();
+  return method === 'GET' || method === 'HEAD' ? page(asking, node) : methodNotAllowed();
 }
 
-function health(_: Writing, { metadata, status }: Node): ApiResponse {
+/** Null if the request isn't for a path of the kubelet's port. */
+export function kubeletPortPage(request: Asking['request'], state: Asking['state']): ReturnType<Page> | null {
+  const [, name, path = ''] = /^\/api\/v1\/nodes\/([a-z\d.-]+)(\/.+)$/.exec(request.path) ?? [];
+  const node = name !== undefined && isKubeletPath(path) ? get<Node>(state, objectKey(resources.nodes, '', name)) : null;
+  return node && kubeletPage({ request, state }, node, path);
+}
+
+export const isKubeletPath = (path: string): boolean => pages.has(path.replace(/\/$/, ''));
+
+function fromNode(path: string): [string, Page] {
+  return [path, (_, { metadata }) => ({ type: 'kubelet', node: metadata.name, path })];
+}
+
+function health(_: Asking, { metadata, status }: Node): ApiResponse {
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
   return ready ? plainText(200, 'ok') : plainText(503, `node ${metadata.name} is not ready\n`);
 }
 
-function pods({ state }: Writing, { metadata }: Node): ApiResponse {
+function pods({ state }: Asking, { metadata }: Node): ApiResponse {
   const items = podsOnNode(state, metadata.name);
   return respond(200, JSON.stringify({ kind: 'PodList', apiVersion: 'v1', metadata: {}, items }), plainJson);
 }

@@ -18,7 +18,9 @@ import { isProxyable, nodeBackends, parseProxyTarget, podBackends, serviceBacken
 import type { Backends, ProxyTarget } from './proxy-target.ts';
 
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
-const kubeletPorts = ['', '10250'];
+
+const isKubeletPort = ({ status }: Node, port: string): boolean =>
+  port === '' || port === String(status?.daemonEndpoints?.kubeletEndpoint?.Port || 10_250);
 
 export function proxy(writing: Writing): ApiResult | ApiResponse | Problem {
   const { request, route, state, context } = writing;
@@ -31,7 +33,7 @@ export function proxy(writing: Writing): ApiResult | ApiResponse | Problem {
   if (refusal !== null) return refusal;
   const object = get(state, objectKey(route.resourceName, route.namespace, target.name));
   if (object === null) return notFound(route.resource, target.name);
-  if (object.kind === 'Node' && kubeletPorts.includes(target.port)) return kubeletPage(writing, object as Node, path);
+  if (object.kind === 'Node' && isKubeletPort(object, target.port)) return kubeletPage(writing, object, path);
 
   const backends = backendsOf(object, target, state);
   if (isProblem(backends)) return backends;

@@ -1,0 +1,45 @@
+// The flags for the kubelet's port, the PID limit and image garbage collection.
+
+import type { Command } from 'commander';
+import { imageLimits } from '../../cluster/limits/images.ts';
+import type { Settings } from '../settings.ts';
+import { between, portMax, WrongCall } from './arguments.ts';
+
+export interface KubeletFlags {
+  readonly kubeletPort?: number;
+  readonly containerMaxPids?: number;
+  readonly imageGcHighThreshold?: number;
+  readonly imageGcLowThreshold?: number;
+}
+
+type Stored = Pick<Settings, 'kubeletPort' | 'containerMaxPids' | 'imageGc'>;
+
+/** The kernel's PID_MAX_LIMIT. */
+const pidsMax = 2 ** 22;
+
+const upTo = (most: number) => (text: string): number => between(text, 0, most);
+
+export function kubeletFlags(command: Command): Command {
+  const { high, low } = imageLimits.thresholds;
+  return command
+    .option('--kubelet-port <port>',
+      'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)', upTo(portMax))
+    .option('--container-max-pids <count>', 'the most processes and threads in a container (default: 0, no limit)',
+      upTo(pidsMax))
+    .option('--image-gc-high-threshold <percent>',
+      `remove unused images when their disk is this full; 100 turns it off (default: ${high})`, upTo(100))
+    .option('--image-gc-low-threshold <percent>', `stop removing images at this level (default: ${low})`, upTo(100));
+}
+
+export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
+  const before = known.imageGc ?? imageLimits.thresholds;
+  const { imageGcHighThreshold: high = before.high, imageGcLowThreshold: low = before.low } = flags;
+  if (low >= high) {
+    throw new WrongCall(`--image-gc-low-threshold (${low}) must be less than --image-gc-high-threshold (${high})`);
+  }
+  return {
+    kubeletPort: flags.kubeletPort ?? known.kubeletPort,
+    containerMaxPids: flags.containerMaxPids ?? known.containerMaxPids,
+    imageGc: high === before.high && low === before.low ? known.imageGc : { high, low },
+  };
+}
