@@ -45,6 +45,7 @@ import { createFlowStreams } from './ports/probes/flow-streams.ts';
 import { createRandomPort } from './ports/random.ts';
 import { createOutbound } from './ports/outbound.ts';
 import { createVolumes } from './ports/volumes.ts';
+import { createWatchdog } from './ports/watchdog.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
@@ -103,9 +104,13 @@ export async function startPeer(dir: string, given: Settings,
   const pressure = createPressure({
     dir, storage: containers.storage, thresholds: settings.evictionHard, deliver: events.deliver,
   });
+  const watchdog = createWatchdog({
+    runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: network.peerId, nowMs: clock.nowMs,
+    deliver: events.deliver,
+  });
   const ports: Ports = {
     podNetwork: traffic,
-    dns, probes, pressure,
+    dns, probes, pressure, watchdog,
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
@@ -157,6 +162,7 @@ export async function startPeer(dir: string, given: Settings,
       events.shut();
       await api.close();
       probes.close();
+      watchdog.close();
       await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
       clock.close();
       outbound.close();
