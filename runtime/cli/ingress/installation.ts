@@ -1,0 +1,75 @@
+// Installs, inspects and removes the Ingress controller. It never touches an object that someone else created.
+
+import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
+import type { DaemonSet } from '../../../cluster/objects/workloads.ts';
+import { nullIfMissing } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import {
+  clusterScoped, defaultClassAnnotation, ingressClass, ingressDaemonSet, ingressManifest, ingressService, managedByLabel,
+} from './manifest.ts';
+import type { ManifestOptions } from './manifest.ts';
+
+const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[managedByLabel] === 'shoal';
+
+async function existing(client: Client): Promise<KubeObject[]> {
+  return (await Promise.all(clusterScoped.map((object) => client.get(object)))).filter((found) => found !== null);
+}
+
+/** Also updates an installation. Resolves to whether its IngressClass is the default. */
+export async function install(client: Client, options: Omit<ManifestOptions, 'isDefault'>): Promise<boolean> {
+  for (const found of await existing(client)) {
+    const what = `${found.kind} ${found.metadata.name}`;
+    if (!isOurs(found)) throw new Error(`${what} belongs to another installation; use that one, or remove it first`);
+    if (found.metadata.deletionTimestamp !== undefined) throw new Error(`${what} is being deleted; try again later`);
+  }
+  const isDefault = (await client.list(ingressClass)).items
+    .every((other) => isOurs(other) || other.metadata.annotations?.[defaultClassAnnotation] !== 'true');
+  for (const object of ingressManifest({ ...options, isDefault })) await client.apply(object);
+  return isDefault;
+}
+
+/** Resolves to false if nothing was installed. Ingresses stay, without their addresses. */
+export async function uninstall(client: Client): Promise<boolean> {
+  const ours = (await existing(client)).filter(isOurs);
+  for (const object of ours) await client.delete(object);
+  if (!ours.some(({ kind }) => kind === ingressClass.kind)) return ours.length > 0;
+  for (const ingress of (await client.list({ ...ingressClass, kind: 'Ingress' })).items) {
+    if (textAt(ingress, 'spec.ingressClassName') !== ingressClass.metadata.name) continue;
+    await client.patchStatus(ingress, { loadBalancer: { ingress: null } }).catch(nullIfMissing);
+  }
+  return true;
+}
+
+export async function addressesOf(client: Client): Promise<string[]> {
+  const service = await client.get<Service>(ingressService);
+  return (service?.status?.loadBalancer?.ingress ?? []).map((entry) => textAt(entry, 'ip') || textAt(entry, 'hostname'));
+}
+
+/** Why Ingresses are not yet served on every ready node, or null if they are. */
+export async function obstacleOf(client: Client): Promise<string | null> {
+  const { status } = await client.get<Service>(ingressService) ?? {};
+  if ((status?.loadBalancer?.ingress ?? []).length === 0) {
+    return conditionOf(status?.conditions, 'shoal.dev/LoadBalancerReady')?.message ?? 'the Service has no address';
+  }
+  const set = await client.get<DaemonSet>(ingressDaemonSet);
+  const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });
+  const { items } = await client.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, ingressDaemonSet.metadata);
+  const down = new Set(nodes.filter((node) => !isReadyNode(node)).map(({ metadata }) => metadata.name));
+  const pods = items.filter((pod) => !isTerminating(pod) && !down.has(pod.spec.nodeName ?? ''));
+  const { observedGeneration, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = set?.status ?? {};
+  const unready = pods.find((pod) => !isReady(pod));
+  if (unready !== undefined) return `pod ${unready.metadata.name} is not ready: ${reasonOf(unready)}`;
+  if (pods.length === 0) return 'the DaemonSet has no pods';
+  const isUpdated = observedGeneration === set?.metadata.generation
+    && updatedNumberScheduled >= Math.min(pods.length, desiredNumberScheduled);
+  return isUpdated ? null : 'the pods are being updated';
+}
+
+function reasonOf({ status }: Pod): string {
+  const waiting = status?.containerStatuses?.[0]?.state?.waiting;
+  return status?.message || waiting?.message || waiting?.reason
+    || conditionOf(status?.conditions, 'PodScheduled')?.message || 'starting';
+}

@@ -1,0 +1,109 @@
+// The objects that run Traefik as the cluster's Ingress controller: a pod on every node, behind a LoadBalancer
+// Service on ports 80 and 443.
+
+import type { ObjectInput } from '../../../sdk/client.ts';
+
+export const traefikImage = 'docker.io/library/traefik:v3.6.12';
+export const defaultClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
+export const managedByLabel = 'app.kubernetes.io/managed-by';
+
+export interface ManifestOptions {
+  readonly image: string;
+  /** False if another controller's IngressClass is the default. */
+  readonly isDefault: boolean;
+  readonly extraArgs: readonly string[];
+}
+
+type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
+
+const namespace = 'shoal-ingress', name = 'traefik', rbac = 'rbac.authorization.k8s.io';
+const labels = { 'app.kubernetes.io/name': name, [managedByLabel]: 'shoal' };
+const metadata = { name, namespace, labels };
+const clusterWide = { name: namespace, labels };
+const ports = { web: 8000, websecure: 8443, traefik: 8080 };
+
+export const ingressNamespace = { apiVersion: 'v1', kind: 'Namespace', metadata: clusterWide };
+export const ingressClass = { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', metadata: { name, labels } };
+export const ingressService = { apiVersion: 'v1', kind: 'Service', metadata };
+export const ingressDaemonSet = { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata };
+const role = { apiVersion: `${rbac}/v1`, kind: 'ClusterRole', metadata: clusterWide };
+const binding = { ...role, kind: 'ClusterRoleBinding' };
+
+/** Deleting these removes everything. */
+export const clusterScoped: readonly ObjectInput[] = [ingressClass, ingressNamespace, binding, role];
+
+export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
+  const read = ['get', 'list', 'watch'];
+  return [
+    ingressNamespace,
+    { apiVersion: 'v1', kind: 'ServiceAccount', metadata },
+    {
+      ...role,
+      rules: [
+        { apiGroups: [''], resources: ['nodes', 'secrets', 'services'], verbs: read },
+        { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: read },
+        { apiGroups: ['networking.k8s.io'], resources: ['ingressclasses', 'ingresses'], verbs: read },
+        { apiGroups: ['networking.k8s.io'], resources: ['ingresses/status'], verbs: ['update'] },
+      ],
+    },
+    {
+      ...binding,
+      roleRef: { apiGroup: rbac, kind: role.kind, name: role.metadata.name },
+      subjects: [{ kind: 'ServiceAccount', name, namespace }],
+    },
+    {
+      ...ingressClass,
+      metadata: { name, labels, annotations: { [defaultClassAnnotation]: String(options.isDefault) } },
+      spec: { controller: 'traefik.io/ingress-controller' },
+    },
+    {
+      ...ingressService,
+      spec: {
+        type: 'LoadBalancer',
+        // Keeps the client's address, and lists only the nodes whose proxy is ready.
+        externalTrafficPolicy: 'Local',
+        selector: labels,
+        ports: [{ name: 'web', port: 80, targetPort: 'web' }, { name: 'websecure', port: 443, targetPort: 'websecure' }],
+      },
+    },
+    {
+      ...ingressDaemonSet,
+      spec: {
+        selector: { matchLabels: labels },
+        updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
+        template: {
+          metadata: { labels },
+          spec: { serviceAccountName: name, priorityClassName: 'system-cluster-critical', containers: [container(options)] },
+        },
+      },
+    },
+  ];
+}
+
+function container({ image, isDefault, extraArgs }: ManifestOptions): object {
+  const httpGet = { path: '/ping', port: 'traefik' };
+  return {
+    name, image,
+    args: [
+      '--global.checknewversion=false',
+      '--global.sendanonymoususage=false',
+      '--ping=true',
+      ...Object.entries(ports).map(([entryPoint, port]) => `--entrypoints.${entryPoint}.address=:${port}`),
+      '--entrypoints.websecure.http.tls=true',
+      `--providers.kubernetesingress.ingressendpoint.publishedservice=${namespace}/${name}`,
+      // Without this, Traefik also serves the Ingresses that have no class.
+      ...isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`],
+      ...extraArgs,
+    ],
+    ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
+    readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },
+    livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },
+    // Keeps serving until the node's rules no longer lead to this pod.
+    lifecycle: { preStop: { sleep: { seconds: 3 } } },
+    resources: { requests: { cpu: '50m', memory: '64Mi' } },
+    securityContext: {
+      runAsUser: 65532, runAsGroup: 65532, runAsNonRoot: true, readOnlyRootFilesystem: true,
+      allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' },
+    },
+  };
+}

@@ -1,0 +1,56 @@
+// What `shoal ingress` does to a cluster, tried on a simulated one.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { addressesOf, install, obstacleOf, uninstall } from '../../runtime/cli/ingress/installation.ts';
+import { clusterScoped, defaultClassAnnotation, ingressClass } from '../../runtime/cli/ingress/manifest.ts';
+import { withRestored } from '../../sim/rehearse/restore.ts';
+import { fromScenario } from '../../sim/rehearse/sources.ts';
+import { loadScenario } from '../../sim/scenario/load.ts';
+
+const { snapshot } = await fromScenario(await loadScenario({ nodes: [{ count: 2 }], manifests: [] }));
+const options = { image: 'traefik:one', extraArgs: [] };
+const ingress = {
+  ...ingressClass, kind: 'Ingress', metadata: { name: 'shop' },
+  spec: { defaultBackend: { service: { name: 'shop', port: { number: 80 } } } },
+};
+const foreignClass = (name) => ({
+  ...ingressClass, metadata: { name, annotations: { [defaultClassAnnotation]: 'true' } },
+  spec: { controller: 'example.com/proxy' },
+});
+
+test('it is installed on every node, updated, and removed without its Ingresses', () =>
+  withRestored(snapshot, async ({ client, sleep }) => {
+    for (const image of ['traefik:one', 'traefik:two']) {
+      assert.is(await install(client, { ...options, image }), true);
+      for (let n = 0; n < 200 && await obstacleOf(client) !== null; n++) await sleep(250);
+      assert.is(await obstacleOf(client), null);
+      const pods = (await client.list({ apiVersion: 'v1', kind: 'Pod' })).items;
+      assert.is(pods.filter(({ spec }) => spec.containers[0].image === image).length, 2);
+    }
+    assert.is((await addressesOf(client)).length, 2);
+    assert.is((await client.create(ingress)).spec.ingressClassName, 'traefik');
+    await client.patchStatus(ingress, { loadBalancer: { ingress: [{ ip: '10.0.0.1' }] } });
+    assert.is(await uninstall(client), true);
+    await sleep(15_000);
+    for (const object of clusterScoped) assert.is(await client.get(object), null);
+    assert.equal((await client.get(ingress)).status, { loadBalancer: {} });
+  }));
+
+test("it leaves another controller's class and ports alone", () =>
+  withRestored(snapshot, async ({ client, sleep }) => {
+    await client.create(foreignClass('traefik'));
+    assert.is(await uninstall(client), false);
+    assert.match(await install(client, options).catch(String), 'IngressClass traefik belongs to another installation');
+    await client.delete(ingressClass);
+    await client.create(foreignClass('other'));
+    const spec = { type: 'LoadBalancer', ports: [{ port: 80 }] };
+    await client.create({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'other' }, spec });
+    await sleep(1_000);
+    assert.is(await install(client, options), false);
+    assert.is((await client.create(ingress)).spec.ingressClassName, 'other');
+    await sleep(1_000);
+    assert.match(await obstacleOf(client), 'port 80/TCP on the nodes is used by Service default/other');
+  }));
+
+test.run();
