@@ -5,6 +5,8 @@ export const volumeLimits = {
   callTimeoutMs: 120_000,
   /** Time for `mount` or `umount`, so that a silent NFS server is reported before the call times out. */
   mountTimeoutMs: 60_000,
+  /** Time to unpack an image volume, which may hold a model of many gigabytes. Retries queue up behind it. */
+  unpackTimeoutMs: 30 * 60_000,
   /** Calls queued for one pod. Retries pile up behind a call that hangs in the kernel. */
   queuedCallsMax: 1_024,
   /** Delay before a failed set-up or reclaim is retried. It doubles up to the maximum. */

@@ -7,3 +7,12 @@ const digest = '[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{
 const reference = new RegExp(`^(?:${domain}/)?${component}(?:/${component})*(?::${tag})?(?:@${digest})?$`);
 
 export const isImageReference = (text: string): boolean => text.length <= 1024 && reference.test(text);
+
+/** Always for `:latest` (also when no tag is written), IfNotPresent for a tag or a digest. */
+export function defaultPullPolicy(image: string): 'Always' | 'IfNotPresent' {
+  const [name = '', digest] = image.split('@');
+  const last = name.slice(name.lastIndexOf('/') + 1);
+  const colon = last.indexOf(':');
+  const tag = colon < 0 ? (digest === undefined ? 'latest' : '') : last.slice(colon + 1);
+  return tag === 'latest' && isImageReference(image) ? 'Always' : 'IfNotPresent';
+}

@@ -48,11 +48,21 @@ export type VolumeSource =
   /** `shared`: containers propagate mounts through it. */
   | { readonly kind: 'empty'; readonly memory: boolean; readonly sizeBytes?: number; readonly shared?: boolean }
   | FilesSource
+  | ImageSource
   /** `type` is that of a hostPath volume. */
   | { readonly kind: 'host'; readonly path: string; readonly type: string }
   | { readonly kind: 'nfs'; readonly server: string; readonly path: string; readonly options: readonly string[] }
   /** A directory of the built-in provisioner, created on first use. */
   | { readonly kind: 'local'; readonly handle: string };
+
+/** An image's files, unpacked once per pod. Until then, a call without `pulled` replies with an empty path. */
+export interface ImageSource {
+  readonly kind: 'image';
+  readonly reference: string;
+  readonly pullPolicy: 'Always' | 'IfNotPresent' | 'Never';
+  /** The container runtime has the image now. */
+  readonly pulled?: true;
+}
 
 /** Files that are replaced together, atomically. */
 export interface FilesSource {

@@ -55,6 +55,10 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
     if (source.kind === 'nfs') return ensure(`/nfs/${source.server}${source.path}`);
     // A simulated host has whatever path a pod expects.
     if (source.kind === 'host') return ensure(`/host${source.path}`, /^(Directory|$)/.test(source.type) ? null : '');
+    if (source.kind === 'image') {
+      const path = `/pods/${pod}/${name}`;
+      return source.pulled === true || files.has(path) ? ensure(path) : { ok: true, path: '' };
+    }
     const root = `/${source.memory ? 'memory' : 'pods'}/${pod}/${name}`;
     if (source.kind === 'files') {
       const invalid = source.files.find(({ path }) => descendingPathErrors(path).length > 0);

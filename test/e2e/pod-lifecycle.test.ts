@@ -79,6 +79,7 @@ for (const [runtime, test] of Object.entries(suites)) {
     assert.match(await peer.kubectlOk('logs', 'web', '-c', 'main', '--previous'), 'drained');
   });
 
+  // [sig-node] Sysctls should support sysctls
   on('host namespaces and sysctls work in Docker, and keep a pod off a process node', async (cluster) => {
     const peer = cluster.peer(1);
     await create(peer, 'host', {
@@ -99,6 +100,34 @@ for (const [runtime, test] of Object.entries(suites)) {
   });
 
   nodeFeatureTests(on, { runtime, image, create, waitFor });
+
+  // [sig-node] ConfigMap should be consumable as environment variable names with various prefixes
+  // [sig-node] Secrets should be consumable as environment variable names variable names with various prefixes
+  // [sig-node] Downward API should provide hostIPs as an env var
+  // [sig-node] Security Context should support container.SecurityContext.RunAsUser And container.SecurityContext.RunAsGroup
+  // [sig-node] Security Context should support pod.Spec.SecurityContext.RunAsUser And pod.Spec.SecurityContext.RunAsGroup
+  if (runtime === 'docker') {
+    on('containers get their environment, user and group', async (cluster) => {
+      const peer = cluster.peer(1), metadata = { name: 'env' }, prefixes = ['', 'p-', '1', '$_-'];
+      await peer.api.json('POST', '/api/v1/namespaces/default/configmaps', { metadata, data: { 'c.1': 'a' } });
+      await peer.api.json('POST', '/api/v1/namespaces/default/secrets', { metadata, stringData: { 's.1': 'b' } });
+      const command = ['busybox', 'cat', '/proc/self/status', '/proc/self/environ'];
+      await create(peer, 'env', {
+        restartPolicy: 'Never', securityContext: { runAsUser: 1001, runAsGroup: 2001, seLinuxOptions: { level: 's0' } },
+        containers: [{ name: 'own', image, command, securityContext: { runAsUser: 1002, runAsGroup: 2002 } }, {
+          name: 'main', image, command, env: [{ name: 'IPS', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }],
+          envFrom: prefixes.flatMap((prefix) => [{ prefix, configMapRef: metadata }, { prefix, secretRef: metadata }]),
+        }],
+      });
+      const { status } = await waitFor(peer, 'env', 'done', (pod) => pod.status.phase === 'Succeeded');
+      const log = async (name) => (await peer.api.send('GET', `${pods}/env/log?container=${name}`)).body;
+      assert.match(await log('own'), /Uid:\t1002.*\nGid:\t2002/);
+      const output = await log('main'), variables = output.split(/[\n\0]/);
+      assert.match(output, /Uid:\t1001.*\nGid:\t2001/);
+      const expected = [`IPS=${status.hostIP}`, ...prefixes.flatMap((prefix) => [`${prefix}c.1=a`, `${prefix}s.1=b`])];
+      assert.equal(expected.filter((each) => !variables.includes(each)), []);
+    });
+  }
 
   on('a pod over its storage limit is evicted', async (cluster) => {
     const { status } = await waitFor(cluster.peer(1), 'greedy', 'evicted', (pod) => pod.status.reason === 'Evicted');

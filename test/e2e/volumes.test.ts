@@ -81,6 +81,7 @@ step('the token and the scratch space go with the pod, and the data with the cla
   assert.equal(readdirSync(join(peer.dir, 'volumes')), []);
 });
 
+// [sig-node] ImageVolume should succeed with pod and pull policy of Always
 step("a private image needs its ServiceAccount's pull secret", async ({ peers: [peer] }) => {
   const registry = await startRegistry();
   const gate = createServer(({ url, method, headers }, response) => {
@@ -95,11 +96,13 @@ step("a private image needs its ServiceAccount's pull secret", async ({ peers: [
     const container = { image: `${server}/private:1`, imagePullPolicy: 'Always' };
     await peer.kubectlOk('create', 'secret', 'docker-registry', 'login', `--docker-server=${server}`, '--docker-username=me', '--docker-password=p?ss>>>~');
     await create(peer, 'ServiceAccount', 'puller', { imagePullSecrets: [{ name: 'login' }] });
-    const { spec } = await createPod(peer, 'allowed', container, { serviceAccountName: 'puller' });
+    const { spec } = await createPod(peer, 'allowed', { ...container, volumeMounts: [{ name: 'files', mountPath: '/files' }] },
+      { serviceAccountName: 'puller', volumes: [{ name: 'files', image: { reference: container.image, pullPolicy: 'Always' } }] });
     assert.equal(spec.imagePullSecrets, [{ name: 'login' }]);
     await createPod(peer, 'denied', container);
     await reaches(peer, 'allowed', running);
     images.push(container.image);
+    assert.match(await run(peer, 'allowed', 'busybox cmp /bin/busybox /files/bin/busybox && ! busybox touch /files/new 2>&1'), 'Read-only');
     await reaches(peer, 'denied', 'ErrImagePull');
   } finally {
     gate.close().closeAllConnections();

@@ -10,7 +10,7 @@ import type { Container, EnvVar, PodSpec, Toleration } from '../../objects/types
 import { defaultVolume } from './volume-types/list.ts';
 import { canonicalList } from './resource-list.ts';
 import type { Loose } from './validate.ts';
-import { isImageReference } from '../../objects/image-reference.ts';
+import { defaultPullPolicy } from '../../objects/image-reference.ts';
 import { defaultLifecycle } from './pod-lifecycle.ts';
 
 export { canonicalList };
@@ -73,15 +73,6 @@ function defaultEnv(env: Loose<EnvVar>): Loose<EnvVar> {
   if (fieldRef === undefined) return env;
   const whole = { ...fieldRef, apiVersion: fieldRef.apiVersion || 'v1' };
   return { ...env, valueFrom: { ...env.valueFrom, fieldRef: whole } };
-}
-
-/** Always for `:latest` (also when no tag is written), IfNotPresent for a tag or a digest. */
-function defaultPullPolicy(image: string): 'Always' | 'IfNotPresent' {
-  const [name = '', digest] = image.split('@');
-  const last = name.slice(name.lastIndexOf('/') + 1);
-  const colon = last.indexOf(':');
-  const tag = colon < 0 ? (digest === undefined ? 'latest' : '') : last.slice(colon + 1);
-  return tag === 'latest' && isImageReference(image) ? 'Always' : 'IfNotPresent';
 }
 
 /** What a pod gets beyond a template: requests from limits, host ports. */

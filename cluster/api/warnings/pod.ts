@@ -100,6 +100,9 @@ function* volumeProblems(spec: unknown): Warnings {
   const items = ['configMap', 'secret', 'downwardAPI']
     .flatMap((source) => [`${source}.items[]`, `projected.sources[].${source}.items[]`]);
   for (const [path, volume] of find(spec, 'volumes[]')) {
+    if (at(volume, 'csi') !== undefined) {
+      yield `${path}.csi: Shoal does not run CSI drivers, so a pod that mounts this volume will not start`;
+    }
     for (const { value } of repeated(find(volume, ...items), 'path')) yield `${path}: overlapping paths: ${value}`;
     for (const [where, source] of find(volume, 'projected.sources[]')) {
       if (Object.keys(fieldsOf(source)).length === 0) yield `${path}.${where}: has no sources provided`;

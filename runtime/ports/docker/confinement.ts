@@ -25,6 +25,7 @@ export async function confinement(
     GroupAdd: (groups ?? []).map(String),
     Privileged: security.privileged === true, ReadonlyRootfs: security.readOnlyRoot === true,
     SecurityOpt: [
+      ...Object.entries(security.seLinux ?? {}).map(([part, value]) => `label=${part}:${value}`),
       ...noNewPrivileges === true ? ['no-new-privileges'] : [],
       ...unconfined === true ? ['seccomp=unconfined'] : [],
       ...seccompProfile === undefined ? [] : [`seccomp=${await readProfile(seccompProfile)}`],

@@ -1,10 +1,13 @@
-// The peer's files as the Docker engine sees them. Both operations use a container that is never started.
+// The peer's files as the Docker engine sees them. All operations use containers that are never started.
 
 import { mkdtemp, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 import type Dockerode from 'dockerode';
 import { pack } from 'tar-stream';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { sandboxImage } from '../image/archive.ts';
 import type { EngineFiles } from '../volumes/node-storage.ts';
 import { messageOf, statusOf } from './facts.ts';
@@ -43,7 +46,24 @@ export function engineFiles(docker: Dockerode): EngineFiles {
       await withMount(dirname(path), (container) => container.putArchive(bytes, { path: target }));
       await unlink(path);
     },
+    async unpack(image, path) {
+      const source = await docker.createContainer({ Image: image, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
+      await withMount(path, (container) => copyRoot(source, container))
+        .finally(() => source.remove({ force: true, v: true }));
+    },
   };
+}
+
+/** The engine extracts the archive inside a container, so an image's links can't lead to the host's files. */
+async function copyRoot(from: Dockerode.Container, to: Dockerode.Container): Promise<void> {
+  const archive = await from.export() as Readable, ended = new AbortController();
+  const abortSignal = AbortSignal.any([ended.signal, AbortSignal.timeout(volumeLimits.unpackTimeoutMs)]);
+  try {
+    await Promise.all([finished(archive, { signal: abortSignal }), to.putArchive(archive, { path: target, abortSignal })]);
+  } finally {
+    ended.abort();
+    archive.destroy();
+  }
 }
 
 /** Rejects if no container could start, because the engine can't mount what the peer writes to `dir`. */

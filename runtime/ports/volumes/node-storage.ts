@@ -21,6 +21,8 @@ export interface EngineFiles {
   sees(path: string): Promise<boolean>;
   /** Deletes a directory with the engine's privileges. */
   erase(path: string): Promise<void>;
+  /** Copies the files of an image that the engine has into an empty directory. */
+  unpack?(image: string, path: string): Promise<void>;
 }
 
 export interface NodeStorage {

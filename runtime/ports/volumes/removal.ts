@@ -21,7 +21,7 @@ export async function tearDownPod(storage: NodeStorage, pod: string): Promise<vo
 export const deleteLocalVolume = (storage: NodeStorage, handle: string): Promise<void> =>
   removeTree(storage, storage.localPath(handle));
 
-async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
+export async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
   const [mounted] = await mountsWithin(root);
   if (mounted !== undefined) throw new Error(`can't delete ${root} while ${mounted} is mounted; unmount it`);
   if (await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root))) !== null) return;

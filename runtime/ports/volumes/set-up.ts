@@ -10,6 +10,7 @@ import { checkHostPath } from './host-path.ts';
 import { isMounted, mount } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { applyFsGroup } from './ownership.ts';
+import { removeTree } from './removal.ts';
 
 type Source<Kind> = Extract<VolumeSource, { kind: Kind }>;
 
@@ -21,6 +22,7 @@ export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promis
   switch (source.kind) {
     case 'empty': return setUpEmpty(storage, call, source);
     case 'files': return setUpFiles(storage, call, source);
+    case 'image': return setUpImage(storage, call, source);
     case 'nfs': return setUpNfs(storage, call, source);
     case 'host': return withFsGroup(storage, call, await checkHostPath(source.path, source.type));
     case 'local': return withFsGroup(storage, call, await createLocal(storage.localPath(source.handle)));
@@ -46,6 +48,19 @@ async function setUpFiles(storage: NodeStorage, call: SetUpCall, source: Source<
   const path = source.memory
     ? await memoryDirectory(storage, call, hasPrograms) : await directory(diskPath(storage, call), call);
   await writeAtomically(path, source, call.fsGroup?.id);
+  return path;
+}
+
+async function setUpImage(storage: NodeStorage, call: SetUpCall, source: Source<'image'>): Promise<string> {
+  const path = diskPath(storage, call), draft = `${path}~`;
+  if (await exists(path)) return path;
+  if (storage.engine?.unpack === undefined) throw new Error('image volumes need a node that uses Docker');
+  if (source.pulled !== true) return '';
+  await removeTree(storage, draft);
+  await mkdir(draft);
+  await chmod(draft, 0o755);
+  await storage.engine.unpack(source.reference, draft);
+  await rename(draft, path);
   return path;
 }
 

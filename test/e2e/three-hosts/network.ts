@@ -108,6 +108,42 @@ export function serviceTests(test) {
     assert.equal(await answers(shop[0], `${payrollIP}:81`), ['refused']);
   });
 
+  // [sig-network] EndpointSlice should support a Service with multiple endpoint IPs specified in multiple EndpointSlices
+  // [sig-network] EndpointSlice should support a Service with multiple ports specified in multiple EndpointSlices
+  // [sig-network] Services should serve endpoints on same port and different protocols
+  test('a Service merges its slices, and tells protocols on one port apart', async (cluster) => {
+    const clusterIP = '10.96.0.29';
+    const slice = ({ name, ip }, port) => ({
+      apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', addressType: 'IPv4',
+      metadata: { name: `${name}-${port.name}`, labels: { 'kubernetes.io/service-name': 'manual' } },
+      endpoints: [{ addresses: [ip] }], ports: [{ port: 8080, ...port }],
+    });
+    const ports = [{ name: 'a', port: 80 }, { name: 'b', port: 81 }, { name: 'c', port: 80, protocol: 'UDP' }];
+    const manual = (offered) => service('manual', '', { clusterIP, selector: undefined, ports: offered });
+    const server = shop[2].spawn([process.execPath, '-e', udpServer, 'udp']);
+    const client = shop[1].spawn([process.execPath, '-e', udpClient.replace('10.96.0.24', clusterIP)]);
+    let heard = '';
+    client.stdout.on('data', (data) => { heard = String(data).slice(0, 3); });
+    try {
+      await cluster.peer(1).apply(manual(ports), slice(shop[0], { name: 'a' }), slice(shop[2], { name: 'a' }),
+        slice(shop[0], { name: 'b' }), slice(shop[2], { ...ports[2], port: 5300 }));
+      await expectAnswers(shop[1], clusterIP, ['shop-1', 'shop-3']);
+      await expectAnswers(shop[1], `${clusterIP}:81`, ['shop-1']);
+      await cluster.peer(1).apply(manual(ports.slice(2)));
+      await expectAnswers(shop[1], clusterIP, ['refused']);
+      heard = '';
+      await eventually('a UDP answer', async () => heard, 'udp');
+    } finally {
+      for (const child of [client, server]) child.kill();
+    }
+  });
+
+  test('the proxy subresources reach pods on other hosts', async (cluster) => {
+    const get = (target) => cluster.peer(2).kubectl('get', '--raw', `/api/v1/namespaces/default/${target}/proxy/`);
+    assert.is(await get('pods/shop-3'), 'shop-3');
+    assert.match(await get('services/payroll:http'), /^payroll-[13]$/);
+  });
+
   test('Local traffic policies keep traffic on the node and preserve the client\'s address', async (cluster) => {
     const { router } = cluster;
     const policies = { internalTrafficPolicy: 'Local', externalTrafficPolicy: 'Local' };

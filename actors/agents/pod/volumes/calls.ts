@@ -19,12 +19,12 @@ export function callVolumes({ host }: PeerServices, call: VolumeCall, done: (rep
 /** Makes each request's call, and passes each reply to `each`. With no requests, `done` is called at once. */
 export function callEach<Request extends { readonly call: VolumeCall }>(
   services: PeerServices, requests: readonly Request[], each: (request: Request, reply: VolumeReply) => void,
-  done: () => void,
+  done: () => void, send = callVolumes,
 ): void {
   let pending = requests.length;
   if (pending === 0) done();
   for (const request of requests) {
-    callVolumes(services, request.call, (reply) => {
+    send(services, request.call, (reply) => {
       each(request, reply);
       pending -= 1;
       if (pending === 0) done();

@@ -2,12 +2,13 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { VolumeReply } from '../../../../cluster/ports/volumes.ts';
+import type { VolumeCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
 import type { Recorder } from '../../../recorder.ts';
 import { startRoot } from '../../../root.ts';
-import type { PeerServices } from '../../../services.ts';
+import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
-import { callEach, writesEtcFiles } from './calls.ts';
+import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
+import { setUpImageVolume } from './image-volume.ts';
 import { syncMachine } from './sync-machine.ts';
 import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
@@ -35,7 +36,12 @@ export interface VolumeStatus {
   readonly errors: ReadonlyMap<string, string>;
 }
 
-export function createPodVolumes(services: PeerServices, recorder: Recorder, initial: Pod): PodVolumes {
+export type PullImage = (image: string, done: (result: RuntimeResult) => void, pod: Pod) => void;
+
+export function createPodVolumes(
+  services: PeerServices, recorder: Recorder, initial: Pod,
+  pull: PullImage = (image, done) => services.runtime({ call: 'pull', image }, done),
+): PodVolumes {
   const prepared = new Map<string, Prepared>();
   const errors = new Map<string, string>();
   /** What may differ on the node from its entry in `prepared`. */
@@ -59,7 +65,14 @@ export function createPodVolumes(services: PeerServices, recorder: Recorder, ini
       for (const done of waiters) done({ prepared, errors });
       actor.send({ type: errors.size === 0 ? 'synced' : 'failed' });
       notifyIfReady();
-    });
+    }, send);
+  }
+
+  function send(_: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
+    if (call.call !== 'set-up' || call.source.kind !== 'image') return callVolumes(services, call, done);
+    setUpImageVolume(services, {
+      call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped,
+    }, done);
   }
 
   function wanted(): readonly Wanted[] {

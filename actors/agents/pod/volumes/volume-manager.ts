@@ -10,7 +10,7 @@ import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.t
 import { planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
 import { createPodVolumes } from './pod-volumes.ts';
-import type { PodVolumes } from './pod-volumes.ts';
+import type { PodVolumes, PullImage } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
 import { measureEmptyDirs } from './measure.ts';
 
@@ -30,7 +30,7 @@ export interface VolumeManager {
   stop(): void;
 }
 
-export function createVolumeManager(services: PeerServices, recorder: Recorder): VolumeManager {
+export function createVolumeManager(services: PeerServices, recorder: Recorder, pull?: PullImage): VolumeManager {
   const active = new Map<string, PodVolumes>();
   /** Pods with files on the node, from an earlier run of the peer or a failed tear-down. */
   const leftovers = new Set<string>();
@@ -41,7 +41,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder):
     mountedVolumes(pod).some((volume) => hasVolumesPort(services) || !isApiAccessVolume(volume));
 
   function volumesOf(pod: Pod): PodVolumes {
-    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod);
+    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod, pull);
     active.set(pod.metadata.uid, volumes);
     return volumes;
   }

@@ -5,10 +5,12 @@ import { forbidden, required } from '../validate.ts';
 import type { Errors, Loose } from '../validate.ts';
 import { persistentVolumeClaim } from './claim.ts';
 import { configMap } from './config-map.ts';
+import { csi } from './csi.ts';
 import { downwardAPI } from './downward-api.ts';
 import { emptyDir } from './empty-dir.ts';
 import { ephemeral } from './ephemeral.ts';
 import { hostPath } from './host-path.ts';
+import { image } from './image.ts';
 import { nfs } from './nfs.ts';
 import { projected } from './projected.ts';
 import { secret } from './secret.ts';
@@ -16,10 +18,12 @@ import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volum
 
 const volumeTypes: Readonly<Record<string, VolumeType<object>>> = {
   configMap,
+  csi,
   downwardAPI,
   emptyDir,
   ephemeral,
   hostPath,
+  image,
   nfs,
   persistentVolumeClaim,
   projected,

@@ -1,0 +1,259 @@
+// Conformance tests that are newer than the official suite we can build, rewritten for one simulated cluster.
+// Each has a namespace of its own, and all requests go to a follower.
+
+import { createPublicKey, verify } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { calmPlan, createScene, deployment, isReady } from './world.ts';
+
+let scene, follower, namespace, count = 0;
+
+test.before(() => {
+  scene = createScene(calmPlan(1, 3));
+  scene.form();
+  follower = scene.world.machines.find((machine) => machine !== scene.leader());
+});
+
+test.before.each(() => {
+  namespace = `test-${count += 1}`;
+  create('/api/v1/namespaces', namespace, {});
+});
+
+function call(method, target, body) {
+  const [path, query] = target.split('?');
+  let root = /^(deployments|\w+sets)/.test(path) ? '/apis/apps/v1' : '/api/v1';
+  if (path.startsWith('endpointslices')) root = '/apis/discovery.k8s.io/v1';
+  return scene.call(follower.number, method, path[0] === '/' ? path : `${root}/namespaces/${namespace}/${path}`, body, query);
+}
+
+function ok(method, path, body) {
+  const { status, object } = call(method, path, body);
+  assert.ok(status < 300, `${method} ${path}: ${object.message}`);
+  return object;
+}
+
+const get = (path) => ok('GET', path);
+const create = (path, name, { metadata, ...rest }) => ok('POST', path, { metadata: { name, ...metadata }, ...rest });
+const pods = () => scene.pods().filter(({ metadata }) => metadata.namespace === namespace);
+const podSpec = (container = {}, spec = {}) => ({ containers: [{ name: 'app', image: 'shoal/app:1', ...container }], ...spec });
+const env = (values) => Object.entries(values).map(([name, value]) => ({ name, value }));
+
+function eventually(look, expected) {
+  for (let tries = 0; tries < 240 && !isDeepStrictEqual(look(), expected); tries++) scene.pass(250);
+  assert.equal(look(), expected);
+}
+
+const expectReady = (n) => eventually(() => pods().map(isReady), Array(n).fill(true));
+
+function runPod(container, spec, metadata) {
+  create('pods', 'p', { metadata, spec: podSpec(container, spec) });
+  expectReady(1);
+}
+
+function runWorkload(resource) {
+  const { replicas, selector, template } = deployment('web', 3, 1).spec;
+  const spec = { template, selector: resource === 'replicationcontrollers' ? selector.matchLabels : selector };
+  create(resource, 'web', { metadata: { labels: { run: namespace } }, spec: resource === 'daemonsets' ? spec : { ...spec, replicas } });
+  expectReady(3);
+  scene.pass(1_000);
+  return `${resource}/web`;
+}
+
+test('[sig-architecture] Conformance Tests should have at least two untainted nodes', () => {
+  assert.equal(get('/api/v1/nodes').items.map(({ spec }) => spec.taints ?? []), [[], [], []]);
+});
+
+test('[sig-api-machinery] OrderedNamespaceDeletion namespace deletion should delete pod first', () => {
+  const path = `/api/v1/namespaces/${namespace}`;
+  runPod({}, {}, { finalizers: ['example.com/hold'] });
+  create('configmaps', 'c', {});
+  ok('DELETE', path);
+  eventually(() => get(path).status.conditions?.some(({ type }) => type === 'NamespaceDeletionContentFailure'), true);
+  scene.pass(2_000);
+  assert.ok(get('pods/p').metadata.deletionTimestamp);
+  assert.not.ok(get('configmaps/c').metadata.deletionTimestamp);
+  ok('PATCH', 'pods/p', { metadata: { finalizers: null } });
+  eventually(() => [call('GET', path).status, call('GET', 'configmaps/c').status], [404, 404]);
+});
+
+for (const [resource, name] of Object.entries({
+  deployments: '[sig-apps] Deployment Deployment should have a working scale subresource',
+  replicasets: '[sig-apps] ReplicaSet Replicaset should have a working scale subresource',
+  replicationcontrollers: '[sig-apps] ReplicationController should get and update a ReplicationController scale',
+})) {
+  test(name, () => {
+    const path = runWorkload(resource), scale = get(`${path}/scale`);
+    assert.equal([scale.spec.replicas, scale.status.replicas], [3, 3]);
+    ok('PUT', `${path}/scale`, { ...scale, spec: { replicas: 4 } });
+    expectReady(4);
+    ok('PATCH', `${path}/scale`, { spec: { replicas: 1 } });
+    assert.is(get(path).spec.replicas, 1);
+    expectReady(1);
+  });
+}
+
+for (const [resource, name] of Object.entries({
+  deployments: '[sig-apps] Deployment should validate Deployment Status endpoints',
+  replicasets: '[sig-apps] ReplicaSet should validate Replicaset Status endpoints',
+})) {
+  test(name, () => {
+    const path = `${runWorkload(resource)}/status`, object = get(path);
+    const has = (wanted) => get(path).status.conditions.some(({ type }) => type === wanted);
+    const conditions = [...object.status.conditions ?? [], { type: 'Updated', status: 'True' }];
+    ok('PUT', path, { ...object, status: { ...object.status, conditions } });
+    assert.ok(has('Updated'));
+    ok('PATCH', path, { spec: { replicas: 9 }, status: { conditions: [{ type: 'Patched', status: 'True' }] } });
+    scene.pass(1_000);
+    assert.equal([has('Updated'), has('Patched'), get(path).spec.replicas], [false, true, 3]);
+  });
+}
+
+for (const [resource, name] of Object.entries({
+  daemonsets: '[sig-apps] Daemon set should list and delete a collection of DaemonSets',
+  replicasets: '[sig-apps] ReplicaSet should list and delete a collection of ReplicaSets',
+  statefulsets: '[sig-apps] StatefulSet Basic StatefulSet functionality should list, patch and delete a collection of StatefulSets',
+})) {
+  test(name, () => {
+    const path = runWorkload(resource), selected = `${resource}?labelSelector=run%3D${namespace}`;
+    if (resource === 'statefulsets') {
+      ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
+      eventually(() => pods().map(({ spec }) => spec.containers[0].image), ['shoal/app:2', 'shoal/app:2']);
+    }
+    ok('DELETE', `${selected}-other`);
+    assert.is(get(`/apis/apps/v1/${selected}`).items.length, 1);
+    ok('DELETE', selected);
+    assert.equal(get(resource).items, []);
+    expectReady(0);
+  });
+}
+
+test('[sig-apps] ReplicaSet Replace and Patch tests', () => {
+  const path = runWorkload('replicasets'), set = get(path);
+  ok('PUT', path, { ...set, spec: { ...set.spec, replicas: 1 } });
+  expectReady(1);
+  ok('PATCH', path, { spec: { replicas: 2, template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
+  expectReady(2);
+  eventually(() => get(path).status.availableReplicas, 2);
+  assert.equal(pods().map(({ spec }) => spec.containers[0].image).sort(), ['shoal/app:1', 'shoal/app:2']);
+});
+
+// [sig-network] EndpointSlice should create and delete EndpointSlices for a Service with a selector that matches no pods
+// [sig-network] EndpointsController should create and delete Endpoints for a Service with a selector that matches no pods
+test('a Service without pods has empty endpoints until it is deleted', () => {
+  const contents = () => [
+    get('endpoints').items.map(({ subsets }) => subsets ?? []), get('endpointslices').items.map(({ endpoints }) => endpoints ?? []),
+  ];
+  create('services', 's', { spec: { selector: { app: 'none' }, ports: [{ port: 80 }] } });
+  eventually(contents, [[[]], [[]]]);
+  assert.is(get('endpointslices').items[0].metadata.labels['endpointslice.kubernetes.io/managed-by'], 'endpointslice-controller.k8s.io');
+  ok('DELETE', 'services/s');
+  eventually(contents, [[], []]);
+});
+
+test('[sig-network] EndpointsController should create Endpoints for Pods matching a Service', () => {
+  for (const containerPort of [3000, 3001]) {
+    create('pods', `p${containerPort}`, { metadata: { labels: { app: 'a' } }, spec: podSpec({ ports: [{ name: 'http', containerPort }] }) });
+  }
+  create('services', 's', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'http' }] } });
+  expectReady(2);
+  const endpoints = () => get('endpoints/s').subsets?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`).sort();
+  eventually(endpoints, pods().map(({ status }, i) => `${3000 + i} ${status.podIP}`));
+});
+
+const generations = () => [pods()[0].metadata.generation, pods()[0].status.observedGeneration];
+
+test('[sig-node] Pods Extended (pod generation) Pod Generation pod generation should start at 1 and increment per update', () => {
+  runPod();
+  const { tolerations = [], containers: [container] } = get('pods/p').spec;
+  for (const [patch, generation] of [
+    [{}, 1], [{ metadata: { annotations: { a: 'b' } } }, 1], [{ metadata: { generation: 100 } }, 1],
+    [{ spec: { tolerations: [...tolerations, { key: 'k', operator: 'Exists' }] } }, 2],
+    [{ spec: { activeDeadlineSeconds: 5_000 } }, 3], [{ spec: { containers: [{ ...container, image: 'shoal/app:2' }] } }, 4],
+  ]) {
+    assert.is(ok('PATCH', 'pods/p', patch).metadata.generation, generation);
+    eventually(generations, [generation, generation]);
+  }
+});
+
+test('[sig-node] Pods Extended (pod generation) Pod Generation custom-set generation on new pods and graceful delete', () => {
+  runPod({}, {}, { generation: 100 });
+  assert.is(get('pods/p').metadata.generation, 1);
+  assert.is(ok('DELETE', 'pods/p?gracePeriodSeconds=60').metadata.generation, 2);
+});
+
+// [sig-node] Pods Extended (pod generation) Pod Generation issue 500 podspec updates and verify generation and
+// observedGeneration eventually converge
+test('observedGeneration catches up with 500 generations', () => {
+  runPod();
+  for (let i = 1; i < 500; i++) ok('PATCH', 'pods/p', { spec: { activeDeadlineSeconds: 5_000 - i } });
+  eventually(generations, [500, 500]);
+});
+
+test('[sig-node] Pods should patch a pod status', () => {
+  runPod();
+  const patch = { metadata: { annotations: { patched: 'true' } }, status: { message: 'patched', reason: 'Test' } };
+  const { metadata, status } = ok('PATCH', 'pods/p/status', patch);
+  assert.equal([metadata.annotations.patched, status.message, status.reason], ['true', 'patched', 'Test']);
+});
+
+for (const [name, port, restarts] of [
+  ['[sig-node] Probing container should *not* be restarted with a GRPC liveness probe', 5000, false],
+  ['[sig-node] Probing container should be restarted with a GRPC liveness probe', 2333, true],
+]) {
+  test(name, () => {
+    const livenessProbe = { grpc: { port }, initialDelaySeconds: 2, periodSeconds: 1, failureThreshold: 1 };
+    runPod({ env: env({ SIM_LISTEN: '5000' }), livenessProbe });
+    scene.pass(10_000);
+    assert.is(pods()[0].status.containerStatuses[0].restartCount > 0, restarts);
+    ok('DELETE', 'pods/p');
+  });
+}
+
+test('[sig-node] Sysctls should reject invalid sysctls', () => {
+  const sysctls = ['foo-', 'kernel.shmmax', 'safe-and-unsafe', 'bar..'].map((name) => ({ name, value: '1' }));
+  const { object } = call('POST', 'pods', { metadata: { name: 'p' }, spec: podSpec({}, { securityContext: { sysctls } }) });
+  assert.equal(object.details.causes.map(({ field }) => field), [0, 3].map((i) => `spec.securityContext.sysctls[${i}].name`));
+});
+
+const volumeMounts = [{ name: 'v', mountPath: '/v' }];
+const expectFailedMount = (text) =>
+  eventually(() => get('events').items.some(({ reason, message }) => reason === 'FailedMount' && message.includes(text)), true);
+
+test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API', () => {
+  const volume = { name: 'v', csi: { driver: 'example.com' } };
+  const { warning } = call('POST', 'pods', { metadata: { name: 'p' }, spec: podSpec({ volumeMounts }, { volumes: [volume] }) });
+  assert.match(warning, 'does not run CSI drivers');
+  assert.equal(ok('PATCH', 'pods/p', { metadata: { annotations: { a: 'b' } } }).spec.volumes[0], volume);
+  expectFailedMount('does not run CSI drivers');
+  ok('DELETE', 'pods/p');
+  expectReady(0);
+});
+
+test('an image volume follows its pull policy', () => {
+  const spec = (pullPolicy) =>
+    podSpec({ volumeMounts }, { nodeName: 'peer-1', volumes: [{ name: 'v', image: { reference: 'shoal/files:1', pullPolicy } }] });
+  create('pods', 'never', { spec: spec('Never') });
+  expectFailedMount('ErrImageNeverPull');
+  assert.is(create('pods', 'default', { spec: spec() }).spec.volumes[0].image.pullPolicy, 'IfNotPresent');
+  expectReady(2);
+});
+
+test('[sig-auth] ServiceAccounts ServiceAccountIssuerDiscovery should support OIDC discovery of service account issuer', () => {
+  create('serviceaccounts', 'a', {});
+  const { token } = ok('POST', 'serviceaccounts/a/token', { spec: { audiences: ['test'] } }).status;
+  const parts = token.split('.'), [header, claims, signature] = parts.map((part) => Buffer.from(part, 'base64url'));
+  const { iss, aud, sub } = JSON.parse(claims), { kid, alg } = JSON.parse(header);
+  const asAccount = (path) => {
+    const spec = { user: sub, groups: ['system:serviceaccounts'], nonResourceAttributes: { verb: 'get', path } };
+    assert.ok(ok('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec }).status.allowed, path);
+    return get(path);
+  };
+  const discovery = asAccount('/.well-known/openid-configuration');
+  assert.equal([iss, aud, [alg]], [discovery.issuer, ['test'], discovery.id_token_signing_alg_values_supported]);
+  const jwk = asAccount(new URL(discovery.jwks_uri).pathname).keys.find((each) => each.kid === kid);
+  const key = createPublicKey({ key: jwk, format: 'jwk' });
+  assert.ok(verify('sha256', Buffer.from(`${parts[0]}.${parts[1]}`), { key, dsaEncoding: 'ieee-p1363' }, signature));
+});
+
+test.run();
