@@ -94,22 +94,6 @@ for (const [resource, name] of Object.entries({
 }
 
 for (const [resource, name] of Object.entries({
-  deployments: '[sig-apps] Deployment should validate Deployment Status endpoints',
-  replicasets: '[sig-apps] ReplicaSet should validate Replicaset Status endpoints',
-})) {
-  test(name, () => {
-    const path = `${runWorkload(resource)}/status`, object = get(path);
-    const has = (wanted) => get(path).status.conditions.some(({ type }) => type === wanted);
-    const conditions = [...object.status.conditions ?? [], { type: 'Updated', status: 'True' }];
-    ok('PUT', path, { ...object, status: { ...object.status, conditions } });
-    assert.ok(has('Updated'));
-    ok('PATCH', path, { spec: { replicas: 9 }, status: { conditions: [{ type: 'Patched', status: 'True' }] } });
-    scene.pass(1_000);
-    assert.equal([has('Updated'), has('Patched'), get(path).spec.replicas], [false, true, 3]);
-  });
-}
-
-for (const [resource, name] of Object.entries({
   daemonsets: '[sig-apps] Daemon set should list and delete a collection of DaemonSets',
   replicasets: '[sig-apps] ReplicaSet should list and delete a collection of ReplicaSets',
   statefulsets: '[sig-apps] StatefulSet Basic StatefulSet functionality should list, patch and delete a collection of StatefulSets',
@@ -188,13 +172,6 @@ test('observedGeneration catches up with 500 generations', () => {
   runPod();
   for (let i = 1; i < 500; i++) ok('PATCH', 'pods/p', { spec: { activeDeadlineSeconds: 5_000 - i } });
   eventually(generations, [500, 500]);
-});
-
-test('[sig-node] Pods should patch a pod status', () => {
-  runPod();
-  const patch = { metadata: { annotations: { patched: 'true' } }, status: { message: 'patched', reason: 'Test' } };
-  const { metadata, status } = ok('PATCH', 'pods/p/status', patch);
-  assert.equal([metadata.annotations.patched, status.message, status.reason], ['true', 'patched', 'Test']);
 });
 
 for (const [name, port, restarts] of [

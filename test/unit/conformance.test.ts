@@ -1,10 +1,16 @@
 // The list of conformance tests, the search for citations, and the page that is drawn of both.
 
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { idleWarnings } from '../../cluster/api/resources/unsupported.ts';
+import { resourceTable } from '../../cluster/api/routing/builtin.ts';
 import { citedIn } from '../conformance/cited.ts';
 import { conformanceTests, keyOf, sigOf } from '../conformance/names.ts';
-import { focusOf } from '../conformance/suite.ts';
+import { readResults, saveResult } from '../conformance/record.ts';
+import { focusOf, reportsIn } from '../conformance/suite.ts';
 import { conformancePage } from '../conformance/table.ts';
 import type { Results } from '../conformance/table.ts';
 
@@ -63,6 +69,43 @@ test('the page counts what was seen, and shows why a test did not pass', () => {
   shown('| B | 1.20.0 | **failed**: a\\|b | – | `unit/b.test.ts` |');
   shown('| constructor | 1.20.0 | – | – | – |');
   shown('Runs at a follower: 2 on 3 hosts at c1.');
+});
+
+test('each test of a batch gets its own verdict and cause', () => {
+  const output = 'FAIL: Unexpected error:\n    boom\nmore\n{"msg":"FAILED [k8s.io] A"}\n{"msg":"PASSED B \\"b\\"","failures":["A"]}';
+  assert.equal([...reportsIn(output)],
+    [['A', { verdict: 'failed', why: 'Unexpected error: boom' }], ['B "b"', { verdict: 'passed', why: '' }]]);
+});
+
+test('a rerun replaces only its own results', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-record-')), file = join(dir, 'results.tsv');
+  const failed = { verdict: 'failed', commit: 'c1', cluster: 'x', why: 'a b' };
+  const passed = { verdict: 'passed', commit: 'c2', cluster: 'x', why: '' };
+  writeFileSync(file, '');
+  for (const key of ['A', 'B']) saveResult('follower', key, { ...failed, why: 'a\n\tb' }, file);
+  saveResult('follower', 'A', passed, file);
+  const { follower } = readResults(file);
+  rmSync(dir, { recursive: true });
+  assert.equal(follower, { A: passed, B: failed });
+});
+
+const page = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
+
+test('every served kind has an effect, or is warned about and listed as unsupported', () => {
+  const actedOn = `APIService Binding CertificateSigningRequest ClusterRole ClusterRoleBinding ConfigMap ControllerRevision
+    CronJob CustomResourceDefinition DaemonSet Deployment EndpointSlice Endpoints FlowSchema HorizontalPodAutoscaler
+    Ingress IngressClass Job Lease LimitRange MutatingAdmissionPolicy MutatingAdmissionPolicyBinding
+    MutatingWebhookConfiguration Namespace NetworkPolicy Node PersistentVolume PersistentVolumeClaim Pod
+    PodDisruptionBudget PriorityClass PriorityLevelConfiguration ReplicaSet ReplicationController ResourceQuota Role
+    RoleBinding RuntimeClass Secret Service ServiceAccount StatefulSet StorageClass ValidatingAdmissionPolicy
+    ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`.split(/\s+/);
+  const plainData = ['Event', 'PodTemplate'];
+  const table = page('kubernetes').split('\n## ').find((section) => section.startsWith('Not supported'));
+  for (const resource of resourceTable) {
+    const isIdle = ![...actedOn, ...plainData].includes(resource.kind);
+    assert.is(idleWarnings(resource).length > 0, isIdle, resource.kind);
+    if (isIdle) assert.match(table, new RegExp(`\\b${resource.kind}\\b`));
+  }
 });
 
 test.run();
