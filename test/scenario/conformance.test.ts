@@ -1,7 +1,6 @@
 // Conformance tests that are newer than the official suite we can build, rewritten for one simulated cluster.
 // Each has a namespace of its own, and all requests go to a follower.
 
-import { createPublicKey, verify } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -174,13 +173,14 @@ test('observedGeneration catches up with 500 generations', () => {
   eventually(generations, [500, 500]);
 });
 
-for (const [name, port, restarts] of [
-  ['[sig-node] Probing container should *not* be restarted with a GRPC liveness probe', 5000, false],
-  ['[sig-node] Probing container should be restarted with a GRPC liveness probe', 2333, true],
+// The gRPC exchange itself is tested in test/contract/probes.test.ts.
+for (const [name, servesAfterMs, restarts] of [
+  ['[sig-node] Probing container should *not* be restarted with a GRPC liveness probe', '0', false],
+  ['[sig-node] Probing container should be restarted with a GRPC liveness probe', '60000', true],
 ]) {
   test(name, () => {
-    const livenessProbe = { grpc: { port }, initialDelaySeconds: 2, periodSeconds: 1, failureThreshold: 1 };
-    runPod({ env: env({ SIM_LISTEN: '5000' }), livenessProbe });
+    const livenessProbe = { grpc: { port: 5000 }, initialDelaySeconds: 2, periodSeconds: 1, failureThreshold: 1 };
+    runPod({ env: env({ SIM_SERVES_AFTER_MS: servesAfterMs }), livenessProbe });
     scene.pass(10_000);
     assert.is(pods()[0].status.containerStatuses[0].restartCount > 0, restarts);
     ok('DELETE', 'pods/p');
@@ -214,23 +214,6 @@ test('an image volume follows its pull policy', () => {
   expectFailedMount('ErrImageNeverPull');
   assert.is(create('pods', 'default', { spec: spec() }).spec.volumes[0].image.pullPolicy, 'IfNotPresent');
   expectReady(2);
-});
-
-test('[sig-auth] ServiceAccounts ServiceAccountIssuerDiscovery should support OIDC discovery of service account issuer', () => {
-  create('serviceaccounts', 'a', {});
-  const { token } = ok('POST', 'serviceaccounts/a/token', { spec: { audiences: ['test'] } }).status;
-  const parts = token.split('.'), [header, claims, signature] = parts.map((part) => Buffer.from(part, 'base64url'));
-  const { iss, aud, sub } = JSON.parse(claims), { kid, alg } = JSON.parse(header);
-  const asAccount = (path) => {
-    const spec = { user: sub, groups: ['system:serviceaccounts'], nonResourceAttributes: { verb: 'get', path } };
-    assert.ok(ok('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec }).status.allowed, path);
-    return get(path);
-  };
-  const discovery = asAccount('/.well-known/openid-configuration');
-  assert.equal([iss, aud, [alg]], [discovery.issuer, ['test'], discovery.id_token_signing_alg_values_supported]);
-  const jwk = asAccount(new URL(discovery.jwks_uri).pathname).keys.find((each) => each.kid === kid);
-  const key = createPublicKey({ key: jwk, format: 'jwk' });
-  assert.ok(verify('sha256', Buffer.from(`${parts[0]}.${parts[1]}`), { key, dsaEncoding: 'ieee-p1363' }, signature));
 });
 
 test.run();

@@ -156,12 +156,15 @@ test('claims named like parts of an object do no harm', () => {
   }
 });
 
+// [sig-auth] ServiceAccounts ServiceAccountIssuerDiscovery should support OIDC discovery of service account issuer
 test('the same claims give the same token, and others can verify it by the published keys', () => {
   const world = createTokenWorld(), token = tokenOf(world, 'a'), parsed = parseToken(token);
   const ring = keyRingOf(world.state());
   if (ring === null || parsed === null) throw new Error('no keys');
   assert.is(signToken(parsed.claims, ring.signing), token);
-  const { value } = ask(world, 'GET', '/openid/v1/jwks');
+  const discovery = ask(world, 'GET', '/.well-known/openid-configuration').value;
+  assert.equal([discovery['issuer'], discovery['id_token_signing_alg_values_supported']], [parsed.claims.iss, ['ES256']]);
+  const { value } = ask(world, 'GET', new URL(String(discovery['jwks_uri'])).pathname);
   const [key] = value['keys'] as { kid: string; x: string; y: string }[];
   assert.is(key?.kid, parsed.kid);
   const point = Buffer.concat([Buffer.from([4]), Buffer.from(key?.x ?? '', 'base64url'),

@@ -2,7 +2,7 @@
 // `cluster/api/admission`; here is what may be stored.
 // Source: Kubernetes, pkg/apis/admissionregistration/validation and v1 defaults, printValidatingWebhook.
 
-import { expressionCauses } from './policyvalidate.ts';
+import { expressionCauses, matchConditionCauses } from './policyvalidate.ts';
 import type { Column, Resource } from '../model/resource.ts';
 import type { KubeObject, LabelSelector } from '../../objects/types.ts';
 import { validateMatchConditions, validateMatchResources, validateWebhook } from '../resources/admissionvalidate.ts';
@@ -46,6 +46,7 @@ function webhookConfiguration(kind: string, mutating: boolean): Resource {
       each('webhooks[]', (errors, value, path) => validateWebhook(errors, value, path)),
       ...mutating ? [among('webhooks[].reinvocationPolicy', ['IfNeeded', 'Never'])] : [],
       unique('webhooks', 'name'),
+      (errors, one, old) => void errors.push(...matchConditionCauses(one, old)),
     ),
   });
 }

@@ -13,7 +13,8 @@ import { compileVariables, environmentOf } from './expressions.ts';
 import { mutationObject, patchResults } from './patchtypes.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
-import { shortened } from '../resources/validate.ts';
+import { eachAt } from '../../objects/fields.ts';
+import { invalid, shortened } from '../resources/validate.ts';
 
 /** For both kinds of policies; what is no text is said by others. */
 export function expressionCauses(policy: KubeObject): readonly StatusCause[] {
@@ -62,6 +63,19 @@ export function expressionCauses(policy: KubeObject): readonly StatusCause[] {
     check(`spec.mutations[${at}].${field}.expression`, expression, wanted === undefined ? []
       : [wanted], asking);
   }
+  return causes;
+}
+
+/** For webhook configurations. An expression that is already stored passes, so that its object can still be edited. */
+export function matchConditionCauses(configuration: KubeObject, old: KubeObject | null): readonly StatusCause[] {
+  const pattern = 'webhooks[].matchConditions[].expression', stored = new Set<unknown>(), causes: StatusCause[] = [];
+  const environment = environmentOf({ params: false, authorizer: true, variables: new Map() });
+  if (old !== null) eachAt(old, pattern, (expression) => stored.add(expression));
+  eachAt(configuration, pattern, (expression, path) => {
+    if (typeof expression !== 'string' || expression.trim() === '' || stored.has(expression)) return;
+    const compiled = compileAs(expression, environment, [types.bool]);
+    if (typeof compiled === 'string') invalid(causes, path, expression, compiled);
+  });
   return causes;
 }
 
