@@ -123,6 +123,7 @@ export type AppArmorProfile = SeccompProfile;
 interface CommonSecurityContext {
   readonly runAsUser?: number; readonly runAsGroup?: number; readonly runAsNonRoot?: boolean;
   readonly seccompProfile?: SeccompProfile;
+  readonly seLinuxOptions?: Readonly<Partial<Record<'user' | 'role' | 'type' | 'level', string>>>;
   readonly appArmorProfile?: AppArmorProfile;
 }
 

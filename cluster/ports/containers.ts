@@ -152,6 +152,8 @@ export interface ContainerSecurity {
   readonly unconfined?: true;
   /** The absolute path of a seccomp profile on the node, which replaces the runtime's default. */
   readonly seccompProfile?: string;
+  /** Parts of its SELinux label. They have no effect where the runtime has SELinux turned off. */
+  readonly seLinux?: Readonly<Partial<Record<'user' | 'role' | 'type' | 'level', string>>>;
   /** The kubelet asks for a profile only on a host with AppArmor. */
   readonly appArmor?: 'runtime/default' | 'unconfined' | `localhost/${string}`;
 }

@@ -207,6 +207,15 @@ test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API',
   expectReady(0);
 });
 
+test('a node rejects a pod that bypassed the scheduler and wants a host port in use', () => {
+  for (const [name, port] of Object.entries({
+    a: { hostIP: '127.0.0.1' }, b: { hostIP: '127.0.0.2' }, c: { protocol: 'UDP' }, d: {}, e: { hostIP: '127.0.0.1' },
+  })) {
+    create('pods', name, { spec: podSpec({ ports: [{ containerPort: 80, hostPort: 8080, ...port }] }, { nodeName: 'peer-1' }) });
+  }
+  eventually(() => pods().map(({ status }) => status.reason ?? status.phase), ['Running', 'Running', 'Running', 'NodePorts', 'NodePorts']);
+});
+
 test('an image volume follows its pull policy', () => {
   const spec = (pullPolicy) =>
     podSpec({ volumeMounts }, { nodeName: 'peer-1', volumes: [{ name: 'v', image: { reference: 'shoal/files:1', pullPolicy } }] });

@@ -23,6 +23,7 @@ test('what a container says of its security counts before what its pod says', ()
     { runAsUser: 0, runAsNonRoot: false, seccompProfile: { type: 'RuntimeDefault' } }), { user: 0 });
   assert.equal(of({ seccompProfile: { type: 'Unconfined' } }, { privileged: true }),
     { privileged: true, unconfined: true });
+  assert.equal(of({ seLinuxOptions: { type: 't' } }, { seLinuxOptions: { level: 's0', role: '' } }), { seLinux: { level: 's0' } });
 });
 
 test.run();

@@ -4,8 +4,8 @@
 
 import type { Pod, ResourceList } from '../../../cluster/objects/types.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
-import { othersOf, requestOf } from '../../../cluster/objects/requests.ts';
-import type { PodRequest } from '../../../cluster/objects/requests.ts';
+import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
+import type { HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
 import type { Verdict } from '../pod/context.ts';
 
 export interface NodeOffer {
@@ -45,6 +45,9 @@ export const lacking = (resource: string, requested: number, taken: number, capa
     + `requested: ${requested}, used: ${taken}, capacity: ${capacity}`,
 });
 
+const holdsPort = (pod: Pod, { protocolPort, ip }: HostPort): boolean => requestOf(pod).hostPorts.some((held) =>
+  held.protocolPort === protocolPort && (held.ip === ip || held.ip === anyAddress || ip === anyAddress));
+
 /** Why the pod is rejected; null: it is admitted. `others`: the pods that hold a share of the node now. */
 export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): Verdict | null {
   const asked = requestOf(pod), used = sumRequests(others);
@@ -64,6 +67,10 @@ export function rejection(pod: Pod, others: readonly Pod[], offer: NodeOffer): V
     if (wanted === 0) continue;
     const taken = others.reduce((sum, other) => sum + amountOf(requestOf(other), name), 0);
     if (taken + wanted > milli / 1_000) return lacking(name, wanted, taken, milli / 1_000);
+  }
+  if (asked.hostPorts.some((port) => others.some((other) => holdsPort(other, port)))) {
+    const message = "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports";
+    return { reason: 'NodePorts', message };
   }
   const metadata = { name: pod.spec.nodeName ?? '', labels: offer.labels };
   if (matchesNodeAffinity(pod.spec, { metadata })) return null;

@@ -88,7 +88,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
   const registration = createRegistration(services, () => evictions.conditions());
   const sweeper = createSweeper(services);
   const puller = createPuller(services, recorder);
-  const volumes = createVolumeManager(services, recorder);
+  const volumes = createVolumeManager(services, recorder, puller.pull);
   const conditionsChanged = (): void => registration.changed(false);
   const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
   const lookup = stateLookup(services);

@@ -10,6 +10,7 @@ export function securityOf({ spec }: Pick<Pod, 'spec'>, { securityContext: own =
   const user = own.runAsUser ?? pod.runAsUser, group = own.runAsGroup ?? pod.runAsGroup;
   const groups = [...pod.supplementalGroups ?? [], ...pod.fsGroup === undefined ? [] : [pod.fsGroup]];
   const seccomp = own.seccompProfile ?? pod.seccompProfile;
+  const seLinux = Object.entries(own.seLinuxOptions ?? pod.seLinuxOptions ?? {}).filter(([, value]) => value !== '');
   return {
     ...user === undefined ? {} : { user }, ...group === undefined ? {} : { group },
     ...groups.length === 0 ? {} : { groups },
@@ -19,5 +20,6 @@ export function securityOf({ spec }: Pick<Pod, 'spec'>, { securityContext: own =
     ...own.readOnlyRootFilesystem === true ? { readOnlyRoot: true } : {},
     ...own.privileged === true ? { privileged: true } : {},
     ...seccomp?.type === 'Unconfined' ? { unconfined: true } : {},
+    ...seLinux.length === 0 ? {} : { seLinux: Object.fromEntries(seLinux) },
   };
 }

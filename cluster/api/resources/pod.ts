@@ -61,7 +61,10 @@ export const pod: Resource = kind({
     const status = statusOf(object) as Pod['status'];
     const kept = loose(old).status?.qosClass;
     const qos = status?.qosClass ?? kept;
-    return withStatus(old, qos === undefined ? status : { ...status, qosClass: qos });
+    // Labels and annotations may come with a status. Owners may not: they decide when the pod is collected.
+    const { ownerReferences: _, ...given } = object.metadata, { ownerReferences } = old.metadata;
+    const metadata = ownerReferences === undefined ? given : { ...given, ownerReferences };
+    return withStatus({ ...old, metadata }, qos === undefined ? status : { ...status, qosClass: qos });
   },
   prepareEphemeralContainers: (object, old) => {
     const { ephemeralContainers } = loose(object).spec ?? {};

@@ -31,7 +31,6 @@ export const refusedInContainer: readonly Refused[] = [
   only('ports[].protocol', 'SCTP'),
   no('env[].valueFrom.fileKeyRef'),
   no('securityContext.procMount', 'Default'),
-  no('securityContext.seLinuxOptions'),
   no('securityContext.windowsOptions'),
 ];
 
@@ -42,7 +41,6 @@ export const refusedInPodSpec: readonly Refused[] = [
   no('resources'),
   no('schedulingGroup'),
   no('securityContext.seLinuxChangePolicy'),
-  no('securityContext.seLinuxOptions'),
   no('securityContext.supplementalGroupsPolicy', 'Merge'),
   no('securityContext.windowsOptions'),
 ];
@@ -61,7 +59,10 @@ export const refusedInLeaseSpec: readonly Refused[] = [
 
 /** Kinds that are stored and served, and on which nothing acts yet: whoever makes one is told. */
 const idle: ReadonlySet<string> = new Set([
-  'resource.k8s.io/ResourceClaim',
+  ...['DeviceClass', 'ResourceClaim', 'ResourceClaimTemplate', 'ResourceSlice'].map((kind) => `resource.k8s.io/${kind}`),
+  ...['CSIDriver', 'CSINode', 'CSIStorageCapacity', 'VolumeAttachment', 'VolumeAttributesClass']
+    .map((kind) => `storage.k8s.io/${kind}`),
+  'networking.k8s.io/IPAddress', 'networking.k8s.io/ServiceCIDR',
 ]);
 
 export const idleWarnings = ({ group, kind }: { group: string; kind: string }): readonly string[] =>
