@@ -64,6 +64,8 @@ step('updates arrive after the peer was killed, except through a subPath', async
   await until('the updates', async () => await run(peer, 'first', 'cat /etc/key /config/key /config/secret/key') === 'one\ntwonew', waitMs);
 });
 
+// [sig-auth] ServiceAccounts should mount an API token into pods
+// [sig-auth] ServiceAccounts should allow opting out of API token automount
 step('the token and the scratch space go with the pod, and the data with the claim', async ({ peers: [peer] }) => {
   const token = await run(peer, 'first', `cat ${apiAccessPath}/token`);
   const user = async () => (await peer.api.json('POST', '/apis/authentication.k8s.io/v1/tokenreviews',

@@ -1,9 +1,10 @@
-// Conformance tests that are newer than the official suite we can build, rewritten for one simulated cluster.
-// Each has a namespace of its own, and all requests go to a follower.
+// Conformance tests that are newer than the official suite we can build, or that name outside hosts, rewritten for
+// one simulated cluster. Each has a namespace of its own, and all requests go to a follower.
 
 import { isDeepStrictEqual } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { rejection } from '../../actors/agents/kubelet/admit.ts';
 import { calmPlan, createScene, deployment, isReady } from './world.ts';
 
 let scene, follower, namespace, count = 0;
@@ -121,6 +122,31 @@ test('[sig-apps] ReplicaSet Replace and Patch tests', () => {
   assert.equal(pods().map(({ spec }) => spec.containers[0].image).sort(), ['shoal/app:1', 'shoal/app:2']);
 });
 
+const brokenTemplate = { spec: podSpec({ image: 'shoal/absent:1', imagePullPolicy: 'Never' }) };
+
+// [sig-apps] Deployment deployment should support proportional scaling
+// [sig-apps] Deployment deployment should support rollover
+test('a stuck rollout scales in proportion, and a newer template takes over from it', () => {
+  const path = runWorkload('deployments'), sizes = () => get('replicasets').items.map(({ spec }) => spec.replicas).sort();
+  ok('PATCH', path, { spec: { template: brokenTemplate, strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } } });
+  eventually(sizes, [1, 3]);
+  ok('PATCH', path, { spec: { replicas: 7 } });
+  eventually(sizes, [2, 6]);
+  ok('PATCH', path, { spec: { template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
+  eventually(sizes, [0, 0, 7]);
+  expectReady(7);
+});
+
+test('[sig-apps] Daemon set should rollback without unnecessary restarts', () => {
+  const path = runWorkload('daemonsets'), { template } = get(path).spec, before = pods().map(({ metadata }) => metadata.uid);
+  ok('PATCH', path, { spec: { template: brokenTemplate } });
+  eventually(() => pods().some(({ spec }) => spec.containers[0].imagePullPolicy === 'Never'), true);
+  ok('PATCH', path, { spec: { template } });
+  expectReady(3);
+  scene.pass(2_000);
+  assert.is(pods().filter(({ metadata }) => before.includes(metadata.uid)).length, 2);
+});
+
 // [sig-network] EndpointSlice should create and delete EndpointSlices for a Service with a selector that matches no pods
 // [sig-network] EndpointsController should create and delete Endpoints for a Service with a selector that matches no pods
 test('a Service without pods has empty endpoints until it is deleted', () => {
@@ -208,12 +234,11 @@ test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API',
 });
 
 test('a node rejects a pod that bypassed the scheduler and wants a host port in use', () => {
-  for (const [name, port] of Object.entries({
-    a: { hostIP: '127.0.0.1' }, b: { hostIP: '127.0.0.2' }, c: { protocol: 'UDP' }, d: {}, e: { hostIP: '127.0.0.1' },
-  })) {
-    create('pods', name, { spec: podSpec({ ports: [{ containerPort: 80, hostPort: 8080, ...port }] }, { nodeName: 'peer-1' }) });
-  }
-  eventually(() => pods().map(({ status }) => status.reason ?? status.phase), ['Running', 'Running', 'Running', 'NodePorts', 'NodePorts']);
+  const pod = (port) => ({ spec: podSpec({ ports: [{ containerPort: 80, hostPort: 8080, ...port }] }) });
+  const offer = { cpuMilli: 1_000, memoryBytes: 2 ** 30, pods: 10, labels: {} }, hostIP = '127.0.0.1';
+  const reasons = [{ hostIP: '127.0.0.2' }, { protocol: 'UDP' }, {}, { hostIP }]
+    .map((port) => rejection(pod(port), [pod({ hostIP })], offer)?.reason);
+  assert.equal(reasons, [undefined, undefined, 'NodePorts', 'NodePorts']);
 });
 
 test('an image volume follows its pull policy', () => {

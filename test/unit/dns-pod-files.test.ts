@@ -22,6 +22,7 @@ test('ClusterFirst searches the cluster domains, then those of the host', () => 
   });
 });
 
+// [sig-network] DNS should support configurable pod DNS nameservers
 test('each policy picks its nameservers', () => {
   assert.equal(config({ dnsPolicy: 'Default' }), parseResolvConf(node.resolvConf));
   assert.equal(config({ hostNetwork: true }).nameservers, ['192.0.2.53']);

@@ -57,6 +57,7 @@ const cases = [
   ['SRV', `db.${svc}`, `db-0.db.${svc}:5432 10-244-1-5.db.${svc}:5432`],
   ['PTR', '5.0.244.10.in-addr.arpa', `db-0.db.${svc}`],
   ['A', `empty.${svc}`, 'NXDOMAIN'],
+  // [sig-network] DNS should provide DNS for ExternalName services
   ['A', `outside.${svc}`, 'db.example forward db.example'],
   ['CNAME', `outside.${svc}`, 'db.example'],
   ['A', `alias.${svc}`, `web.${svc} 10.96.0.20`],

@@ -52,7 +52,7 @@ export const sinceEarlyBuild: NewerFields = {
 };
 
 const profiles: Rules = {
-  ...always('securityContext.appArmorProfile'),
+  ...always('securityContext.appArmorProfile', 'securityContext.seLinuxOptions'),
   'securityContext.seccompProfile.type': equals('Localhost'),
 };
 

@@ -61,9 +61,9 @@ export const pod: Resource = kind({
     const status = statusOf(object) as Pod['status'];
     const kept = loose(old).status?.qosClass;
     const qos = status?.qosClass ?? kept;
-    // Labels and annotations may come with a status. Owners may not: they decide when the pod is collected.
-    const { ownerReferences: _, ...given } = object.metadata, { ownerReferences } = old.metadata;
-    const metadata = ownerReferences === undefined ? given : { ...given, ownerReferences };
+    // Labels and annotations may come with a status. A write that has none leaves them alone.
+    const { labels, annotations } = object.metadata;
+    const metadata = { ...old.metadata, ...labels && { labels }, ...annotations && { annotations } };
     return withStatus({ ...old, metadata }, qos === undefined ? status : { ...status, qosClass: qos });
   },
   prepareEphemeralContainers: (object, old) => {
