@@ -50,6 +50,7 @@ function securityOf({ security = {} }: ContainerSpec): Security {
     capabilities: { add: names(capabilities?.add), drop: names(capabilities?.drop) },
     ...privileged ? {} : { maskedPaths, readOnlyPaths },
     seccomp: profile(unconfined === true, seccompProfile),
+    seLinux: security.seLinux,
     // Without a profile, containerd applies its default where the host has AppArmor.
     appArmor: appArmor && profile(appArmor === 'unconfined', /^localhost\/(.*)/s.exec(appArmor)?.[1]),
   };

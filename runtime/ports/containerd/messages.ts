@@ -39,6 +39,7 @@ const containerSecurity = {
   capabilities: [1, { add: [1, 'string', 'repeated'], drop: [2, 'string', 'repeated'] }],
   privileged: [2, 'bool'],
   namespaces: [3, namespaces],
+  seLinux: [4, { user: [1, 'string'], role: [2, 'string'], type: [3, 'string'], level: [4, 'string'] }],
   user: [5, optionalNumber],
   userName: [6, 'string'],
   readOnlyRoot: [7, 'bool'],
