@@ -7,8 +7,14 @@ export const schedulerLimits = {
   scoredNodesMin: 100,
   /** Consecutive pods that search the same sample of nodes, which keeps those nodes in the CPU's cache. */
   podsPerSample: 32,
-  /** Cached counts of topology domains: one for each combination of topology keys and node constraints. */
+  /** Cached topologies, and counts of a pod group by domain. A count takes up to 4 bytes per node. */
   domainCountsMax: 1_024,
+  /** A pod group on fewer nodes is quicker to count again than to add from the cache. */
+  cachedGroupNodesMin: 16,
+  /** With fewer nodes, a plain scan is quicker than computing a cache key. */
+  cachedSearchNodesMin: 32,
+  /** Kinds of pods whose filter results and scores are cached. Each takes 16 bytes per node. */
+  cachedPodShapesMax: 256,
   /** The shortest time between looks at a pod that waits for its volumes, however often claims change. */
   volumeRecheckMs: 100,
   /** Distinct reasons in a Pending message. A policy may give a different one for every node. */

@@ -32,6 +32,7 @@ const unschedulableTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'N
 
 const nodeUnschedulable: Filter = {
   name: 'NodeUnschedulable',
+  cacheKey: ({ tolerations }) => tolerations.some((toleration) => tolerates(toleration, unschedulableTaint)),
   helpedBy: onNodeUpdate((node, before) => before.spec?.unschedulable === true && node.spec?.unschedulable !== true),
   prepare: ({ tolerations }) => ({ node }) => {
     if (node.spec?.unschedulable !== true) return content;
@@ -53,6 +54,7 @@ const nodeName: Filter = {
 
 const taintToleration: Filter = {
   name: 'TaintToleration',
+  cacheKey: ({ tolerations }) => tolerations,
   optional: true,
   helpedBy: onNodeUpdate((node, before) => (before.spec?.taints ?? []).some((taint) => !hasTaint(node, taint))),
   prepare: ({ tolerations }) => ({ taints }) => {
@@ -67,12 +69,14 @@ const taintToleration: Filter = {
 /** A node whose readiness is unknown for a moment has no taint yet. */
 const nodeReady: Filter = {
   name: 'NodeReady',
+  cacheKey: () => null,
   helpedBy: onNodeUpdate((node, before) => isReadyNode(node) && !isReadyNode(before)),
   prepare: () => ({ ready }) => (ready ? content : ['node(s) were not ready']),
 };
 
 const nodePorts: Filter = {
   name: 'NodePorts',
+  cacheKey: ({ request }) => request.hostPorts,
   room: true,
   helpedBy: ({ type }) => type === 'roomFreed',
   prepare: ({ request: { hostPorts } }) => {
@@ -84,6 +88,7 @@ const nodePorts: Filter = {
 
 const nodeResourcesFit: Filter = {
   name: 'NodeResourcesFit',
+  cacheKey: ({ request }) => [request.cpuMilli, request.memoryBytes, request.others],
   room: true,
   helpedBy: (event) => event.type === 'roomFreed'
     || (event.type === 'nodeUpdated' && !sameContent(offers(event.before), offers(event.node))),

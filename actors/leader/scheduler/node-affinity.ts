@@ -8,6 +8,7 @@ const mismatch = ["node(s) didn't match Pod's node affinity/selector"];
 
 export const nodeAffinityFilter: Filter = {
   name: 'NodeAffinity',
+  cacheKey: ({ pod, selector }) => [selector, pod.spec.affinity?.nodeAffinity],
   helpedBy: isNodeRelabelled,
   prepare({ pod: { spec }, selector }) {
     if (selector.length === 0 && spec.affinity?.nodeAffinity === undefined) return null;

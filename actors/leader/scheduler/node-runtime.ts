@@ -6,6 +6,8 @@ import type { Filter } from './plugin.ts';
 
 export const nodeRuntimeFilter: Filter = {
   name: 'NodeRuntime',
+  cacheKey: ({ pod }, { runtimes, namespaces }) => [...runtimes.keys()].filter((runtime) =>
+    runtimeMismatch(runtime, pod, namespaces.get(pod.metadata.namespace ?? '')) !== null),
   helpedBy: (event) => event.type === 'namespaceChanged' || (event.type === 'nodeUpdated'
     && runtimeOf(event.node.status?.nodeInfo) !== runtimeOf(event.before.status?.nodeInfo)),
   prepare({ pod }, view) {

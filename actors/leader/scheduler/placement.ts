@@ -4,9 +4,12 @@
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import { hash32, hashText } from '../../../cluster/random.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
-import type { Filter, NodeCheck } from './plugin.ts';
+import { searchCached } from './cached-search.ts';
+import type { Shortlist } from './cached-search.ts';
+import type { Filter, PreparedFilter } from './plugin.ts';
 import { defaultProfile, policyPlugin } from './profile.ts';
 import type { Profile } from './profile.ts';
+import { sampleOf } from './sample.ts';
 import { nodesPromised } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
@@ -24,10 +27,16 @@ export function placePod(candidate: Candidate, view: ClusterView, profile: Profi
   if (count === 0) return { node: null, message: 'no nodes available to schedule pods', filters: [] };
   const checks = prepareChecks(candidate, view, profile);
   if ('reason' in checks) return refusal(count, [checks.reason], [checks.filter.name]);
-  const search = (nodes: readonly NodeView[]): Placement => searchNodes(candidate, view, profile, checks, nodes);
+  const promised = nodesPromised(view, candidate);
+  const search = (nodes: readonly NodeView[]): Placement =>
+    searchNodes(candidate, view, profile, checks, nodes, promised);
   const shortcut = view.nodes.get(expectedNode(candidate) ?? '');
   const placement = shortcut === undefined ? null : search([shortcut]);
-  return placement !== null && placement.node !== null ? placement : search(view.ordered);
+  if (placement !== null && placement.node !== null) return placement;
+  const shortlist = promised.size === 0 ? searchCached(candidate, view, profile, checks) : null;
+  const best = shortlist === null ? null : bestOf(candidate, view, profile, shortlist);
+  // Only the plain scan can say why a pod fits nowhere.
+  return best === null ? search(view.ordered) : { node: best.name };
 }
 
 /** The node where room was made for the pod, or the only one that its affinity allows, as for a DaemonSet. */
@@ -37,7 +46,7 @@ function expectedNode({ pod: { spec, status } }: Candidate): string | undefined 
   return status?.nominatedNodeName ?? named?.values?.[0];
 }
 
-export interface PreparedFilter { readonly filter: Filter; readonly check: NodeCheck }
+export type { PreparedFilter };
 
 /** The filters that apply to this pod, or the first that rejects it outright. */
 export function prepareChecks(
@@ -54,14 +63,11 @@ export function prepareChecks(
 
 function searchNodes(
   candidate: Candidate, view: ClusterView, profile: Profile, checks: readonly PreparedFilter[],
-  nodes: readonly NodeView[],
+  nodes: readonly NodeView[], promised: ReadonlyMap<string, NodeView>,
 ): Placement {
   const objections: Objections = { reasons: [], filters: [] };
-  const promised = nodesPromised(view, candidate), enough = profile.nodesToScore(nodes.length);
-  // A search that may stop early strides through the nodes, because neighbours by name tend to share a zone.
-  const stride = enough < nodes.length ? strideFor(nodes.length) : 1;
-  const batch = Math.floor(view.podsCounted / schedulerLimits.podsPerSample);
-  let at = enough < nodes.length ? hash32(batch) % nodes.length : 0;
+  const { start, stride, enough } = sampleOf(nodes.length, view, profile);
+  let at = start;
   for (let left = nodes.length; left > 0;) {
     let feasible: NodeView[] = [];
     for (; left > 0 && feasible.length < enough; left--, at = (at + stride) % nodes.length) {
@@ -80,21 +86,12 @@ function searchNodes(
       objections.filters.push(policyPlugin);
       feasible = feasible.filter((_, index) => typeof verdicts[index] === 'number');
     }
-    const best = bestOf(candidate, view, profile, feasible, totals);
+    const best = bestOf(candidate, view, profile, { nodes: feasible, totals, scores: profile.scores });
     if (best !== null) return { node: best.name };
   }
   const counts = [...Map.groupBy(objections.reasons, String)].map(([reason, { length }]) => `${length} ${reason}`);
   return refusal(nodes.length, counts, [...new Set(objections.filters)]);
 }
-
-/** Coprime to the count, so that every node is visited, and near the golden ratio, so that visits spread evenly. */
-function strideFor(count: number): number {
-  let stride = Math.floor(count * 0.618);
-  while (gcd(stride, count) !== 1) stride += 1;
-  return stride;
-}
-
-const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b));
 
 /** Collected cheaply, and counted only if the pod fits nowhere. */
 interface Objections { readonly reasons: string[]; readonly filters: string[] }
@@ -120,34 +117,37 @@ function refusal(nodes: number, reasons: readonly string[], filters: readonly st
   return { node: null, message: `0/${nodes} nodes are available: ${parts.join(', ')}.`, filters: filters.toSorted() };
 }
 
-/** The node with the highest sum of weighted scores. `totals` starts with the policy's own scores. */
+/** The node with the highest sum of weighted scores. */
 function bestOf(
-  candidate: Candidate, view: ClusterView, profile: Profile, nodes: readonly NodeView[], totals: Float64Array,
+  candidate: Candidate, view: ClusterView, { ties }: Profile, { nodes, totals, scores }: Shortlist,
 ): NodeView | null {
   const first = nodes[0];
   if (first === undefined || nodes.length === 1) return first ?? null;
-  for (const { weight, rate } of profile.scores) {
+  for (const { weight, rate } of scores) {
     const rates = rate(candidate, nodes, view);
     for (let at = 0; at < rates.length; at++) totals[at] = (totals[at] ?? 0) + weight * (rates[at] ?? 0);
   }
-  const podHash = hashText(`${candidate.pod.metadata.uid}/`);
-  let best = first, bestTotal = totals[0] ?? 0;
-  for (let at = 1; at < nodes.length; at++) {
-    const node = nodes[at] ?? best, total = totals[at] ?? 0;
-    if (total > bestTotal || (total === bestTotal && winsTie(profile, podHash, node, best))) {
-      best = node;
-      bestTotal = total;
-    }
+  const podHash = hashText(`${candidate.pod.metadata.uid}/`), countsPods = ties === 'fewest-pods';
+  let best = first, bestTotal = -Infinity, bestPods = Infinity, bestHash = 0;
+  for (let at = 0; at < nodes.length; at++) {
+    const total = totals[at] as number;
+    if (total < bestTotal) continue;
+    const node = nodes[at] as NodeView, pods = countsPods ? node.used.pods : 0;
+    if (total === bestTotal && pods > bestPods) continue;
+    const hash = tieHash(ties, podHash, node), isTied = total === bestTotal && pods === bestPods;
+    if (isTied && (hash > bestHash || (hash === bestHash && node.position > best.position))) continue;
+    best = node;
+    bestTotal = total;
+    bestPods = pods;
+    bestHash = hash;
   }
   return best;
 }
 
-/** The hash spreads pods of different owners over equal nodes; names decide where even it is equal. */
-function winsTie({ ties }: Profile, podHash: number, a: NodeView, b: NodeView): boolean {
-  if (ties === 'name') return a.name < b.name;
-  if (ties === 'fewest-pods' && a.used.pods !== b.used.pods) return a.used.pods < b.used.pods;
-  const left = hashText(a.name, podHash), right = hashText(b.name, podHash);
-  if (left === right) return a.name < b.name;
+/** Spreads pods of different owners over equal nodes. The lowest wins, and then the first by name. */
+function tieHash(ties: Profile['ties'], podHash: number, { name }: NodeView): number {
+  if (ties === 'name') return 0;
+  const hash = hashText(name, podHash);
   // FNV gives similar names similar hashes, so a uniform choice needs a second mix.
-  return ties === 'random' ? hash32(left) < hash32(right) : left < right;
+  return ties === 'random' ? hash32(hash) : hash;
 }

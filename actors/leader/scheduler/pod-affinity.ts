@@ -1,17 +1,15 @@
-// Inter-pod affinity and anti-affinity. Matching pods are counted per topology domain once for each placement,
+// Inter-pod affinity and anti-affinity. Matching pods are counted per topology domain,
 // so checking a node takes one lookup per topology key. Follows Kubernetes' InterPodAffinity plugin.
 
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { AffinityTerm } from './affinity-terms.ts';
-import { content, isNodeRelabelled, normalize } from './plugin.ts';
+import { allOf, content, isNodeRelabelled, normalize, withBounds } from './plugin.ts';
 import type { ClusterEvent, Filter, NodeCheck, Score } from './plugin.ts';
 import { traitsOf } from './pod-index.ts';
 import type { PodGroup, PodTraits } from './pod-index.ts';
-import { tally } from './tally.ts';
+import { countAt, domainOf } from './topology.ts';
+import type { DomainCounts } from './topology.ts';
 import type { ClusterView, NodeView } from './view.ts';
-
-/** Sums by topology key, then by the value of that label. */
-type DomainSums = Map<string, Map<string, number>>;
 
 const attracts = ({ required, weight }: AffinityTerm): boolean => required && weight > 0;
 const repels = ({ required, weight }: AffinityTerm): boolean => required && weight < 0;
@@ -29,20 +27,19 @@ export const podAffinityFilter: Filter = {
     if (terms.length === 0) return null;
     const matchesAll = (other: PodTraits): boolean => terms.every((term) => matches(view, term, other));
     const keys = [...new Set(terms.map(({ topologyKey }) => topologyKey))];
-    const sums: DomainSums = new Map();
-    for (const group of view.index.select(terms[0]?.selector).filter(matchesAll)) {
-      for (const key of keys) addGroup(sums, view, group, key, 1);
-    }
+    const groups = view.index.select(terms[0]?.selector).filter(matchesAll);
+    const byKey = keys.map((key) => view.topologies.count(view, groups, key));
     // Pods that attract each other could never start unless the first may go anywhere.
-    const isFirst = matchesAll(self) && [...sums.values()].every(({ size }) => size === 0);
+    const isFirst = matchesAll(self) && byKey.every(({ counts }) => counts.every((count) => count === 0));
     const reasons = ["node(s) didn't match pod affinity rules"];
-    return (node) => {
+    const bounds = byKey.map((pods) => ({ pods, min: isFirst ? 0 : 1, max: Infinity, needsLabel: true }));
+    return withBounds(bounds, (node) => {
       // A nominated pod may never arrive, so only departures count.
       let leaving = 0;
       for (const [other, change] of node.trial ?? []) if (change < 0 && matchesAll(traitsOf(other))) leaving += 1;
-      const fits = keys.every((key) => node.labels.has(key) && (isFirst || sumAt(sums, key, node) > leaving));
+      const fits = byKey.every((pods) => domainOf(pods, node) !== 0 && (isFirst || countAt(pods, node) > leaving));
       return fits ? content : reasons;
-    };
+    });
   },
 };
 
@@ -61,10 +58,7 @@ export const podAntiAffinityFilter: Filter = {
       "node(s) didn't match pod anti-affinity rules");
     const existing = conflictCheck(view, interested, (other) => conflicts(other, self),
       "node(s) didn't satisfy existing pods anti-affinity rules");
-    return (node) => {
-      const reasons = own(node);
-      return reasons.length > 0 ? reasons : existing(node);
-    };
+    return allOf([own, existing]);
   },
 };
 
@@ -73,17 +67,17 @@ function conflictCheck(
   view: ClusterView, groups: Iterable<PodGroup>, conflictsWith: (other: PodTraits) => readonly AffinityTerm[],
   reason: string,
 ): NodeCheck {
-  const sums: DomainSums = new Map(), reasons = [reason];
-  for (const group of groups) {
-    for (const { topologyKey } of conflictsWith(group)) addGroup(sums, view, group, topologyKey, 1);
-  }
-  return (node) => {
-    let count = totalAt(sums, node);
+  const found: Match[] = [], reasons = [reason];
+  for (const group of groups) for (const term of conflictsWith(group)) found.push({ term, group });
+  const conflicting = countMatches(view, found);
+  return withBounds(conflicting.map(({ pods }) => ({ pods, min: 0, max: 0, needsLabel: false })), (node) => {
+    let count = 0;
+    for (const { pods } of conflicting) count += countAt(pods, node);
     for (const [other, change] of node.trial ?? []) {
       count += change * conflictsWith(traitsOf(other)).filter(({ topologyKey }) => node.labels.has(topologyKey)).length;
     }
     return count > 0 ? reasons : content;
-  };
+  });
 }
 
 /** Adds up the pod's own preferences and those of placed pods that select it. */
@@ -91,18 +85,20 @@ export const podAffinityScore: Score = {
   name: 'InterPodAffinity',
   weight: 2,
   rate({ pod }, nodes, view) {
-    const self = traitsOf(pod), sums: DomainSums = new Map();
+    const self = traitsOf(pod), found: Match[] = [];
     for (const term of self.terms.filter(({ required }) => !required)) {
       for (const group of view.index.select(term.selector)) {
-        if (matches(view, term, group)) addGroup(sums, view, group, term.topologyKey, term.weight);
+        if (matches(view, term, group)) found.push({ term, group });
       }
     }
     for (const group of view.index.interestedIn(self.labels)) {
       for (const term of group.terms) {
-        if (!repels(term) && matches(view, term, self)) addGroup(sums, view, group, term.topologyKey, term.weight);
+        if (!repels(term) && matches(view, term, self)) found.push({ term, group });
       }
     }
-    return sums.size === 0 ? [] : normalize(nodes.map((node) => totalAt(sums, node)));
+    if (found.length === 0) return [];
+    const weighted = countMatches(view, found), sums = nodes.map((node) => totalAt(weighted, node));
+    return sums.every((sum) => sum === sums[0]) ? [] : normalize(sums);
   },
 };
 
@@ -112,22 +108,24 @@ function matches(view: ClusterView, term: AffinityTerm, { namespace, labels }: P
   return inScope && matchesSelector(term.selector, labels);
 }
 
-function addGroup(sums: DomainSums, view: ClusterView, group: PodGroup, key: string, weight: number): void {
-  const domains = sums.get(key) ?? new Map<string, number>();
-  sums.set(key, domains);
-  for (const [name, count] of group.nodes) {
-    const domain = view.nodes.get(name)?.labels.get(key);
-    if (domain !== undefined) tally(domains, domain, count * weight);
+/** A term that links the pod to a group of placed pods, in either direction. */
+interface Match { readonly term: AffinityTerm; readonly group: PodGroup }
+
+interface WeightedCounts { readonly weight: number; readonly pods: DomainCounts }
+
+/** One entry for each combination of topology key and weight. */
+function countMatches(view: ClusterView, found: readonly Match[]): readonly WeightedCounts[] {
+  const batches: { readonly key: string; readonly weight: number; readonly groups: PodGroup[] }[] = [];
+  for (const { term: { topologyKey: key, weight }, group } of found) {
+    const batch = batches.find((each) => each.key === key && each.weight === weight);
+    if (batch === undefined) batches.push({ key, weight, groups: [group] });
+    else batch.groups.push(group);
   }
+  return batches.map(({ key, weight, groups }) => ({ weight, pods: view.topologies.count(view, groups, key) }));
 }
 
-function sumAt(sums: DomainSums, key: string, node: NodeView): number {
-  const domain = node.labels.get(key);
-  return domain === undefined ? 0 : sums.get(key)?.get(domain) ?? 0;
-}
-
-function totalAt(sums: DomainSums, node: NodeView): number {
+function totalAt(weighted: readonly WeightedCounts[], node: NodeView): number {
   let total = 0;
-  for (const key of sums.keys()) total += sumAt(sums, key, node);
+  for (const { weight, pods } of weighted) total += weight * countAt(pods, node);
   return total;
 }

@@ -25,16 +25,25 @@ export interface PodGroup extends PodTraits {
   readonly termKeys: readonly string[];
 }
 
+/** Several plugins ask about the same pod in a row. */
+let last: { readonly pod: Pod; readonly traits: PodTraits } | undefined;
+
 export function traitsOf(pod: Pod): PodTraits {
+  if (last?.pod === pod) return last.traits;
   const { namespace = '', labels = {}, deletionTimestamp } = pod.metadata;
-  return { namespace, labels, terminating: deletionTimestamp !== undefined, terms: affinityTermsOf(pod) };
+  const traits = { namespace, labels, terminating: deletionTimestamp !== undefined, terms: affinityTermsOf(pod) };
+  last = { pod, traits };
+  return traits;
 }
 
 /** Every pod has this key. Selectors that require no particular label fall back on it. */
 const anyLabel = '*';
 
-const keysOf = (labels: Labels): readonly string[] =>
-  [anyLabel, ...Object.entries(labels).flatMap(([key, value]) => [key, `${key}=${value}`])];
+function keysOf(labels: Labels): readonly string[] {
+  const keys = [anyLabel];
+  for (const key of Object.keys(labels)) keys.push(key, `${key}=${labels[key]}`);
+  return keys;
+}
 
 export class PodIndex {
   readonly #groups = new Map<string, PodGroup>();
@@ -93,5 +102,7 @@ export class PodIndex {
 }
 
 function lookUp(index: ReadonlyMap<string, ReadonlySet<PodGroup>>, keys: readonly string[]): PodGroup[] {
-  return [...new Set(keys.flatMap((key) => [...index.get(key) ?? []]))];
+  const found = new Set<PodGroup>();
+  for (const key of keys) index.get(key)?.forEach((group) => found.add(group));
+  return [...found];
 }

@@ -16,6 +16,7 @@ export type { Score };
 /** Rather where more stays free. */
 const leastAllocated: Score = {
   name: 'LeastAllocated',
+  cacheKey: ({ request }) => [request.scoredCpuMilli, request.scoredMemoryBytes],
   weight: 1,
   rate: ({ request }, nodes) => nodes.map(({ used, allocatable }) =>
     Math.floor((freePercent(allocatable.cpuMilli, used.scoredCpuMilli + request.scoredCpuMilli)
@@ -29,6 +30,7 @@ function freePercent(there: number, taken: number): number {
 /** Rather where CPU and memory are used to like parts. */
 const balancedAllocation: Score = {
   name: 'BalancedAllocation',
+  cacheKey: ({ request }) => [request.cpuMilli, request.memoryBytes],
   weight: 1,
   rate: ({ request }, nodes) => nodes.map(({ used, allocatable }) => {
     const cpu = share(used.cpuMilli + request.cpuMilli, allocatable.cpuMilli);
@@ -42,6 +44,7 @@ const share = (taken: number, there: number): number => (there <= 0 ? 1 : Math.m
 /** Rather where fewer PreferNoSchedule taints are in the way. */
 const taintToleration: Score = {
   name: 'TaintToleration',
+  isUniform: (_, view) => view.softTaints === 0,
   weight: 3,
   rate: ({ tolerations }, nodes) => fewest(nodes.map(({ softTaints }) => {
     let inTheWay = 0;
@@ -53,6 +56,8 @@ const taintToleration: Score = {
 /** Rather where fewer pods of the same controller are. A pod's own spread constraints replace it. */
 const spread: Score = {
   name: 'Spread',
+  isUniform: ({ owner, pod }, view) =>
+    !view.owners.has(owner ?? '') || (pod.spec.topologySpreadConstraints ?? []).length > 0,
   weight: 2,
   rate: ({ owner, pod }, nodes, view) => {
     const siblings = view.owners.get(owner ?? '');

@@ -1,27 +1,26 @@
 // Topology spread constraints: DoNotSchedule is a filter and ScheduleAnyway a score.
 // Follows Kubernetes' PodTopologySpread plugin.
 
-import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
 import type { TopologySpreadConstraint } from '../../../cluster/objects/placement-types.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { tolerates } from '../../../cluster/objects/taints.ts';
 import { selectorFor } from './affinity-terms.ts';
-import { content } from './plugin.ts';
+import { allOf, content, withBounds } from './plugin.ts';
 import type { Filter, NodeCheck, Score } from './plugin.ts';
 import { traitsOf } from './pod-index.ts';
 import type { PodTraits } from './pod-index.ts';
-import { tally } from './tally.ts';
+import { countAt, domainOf } from './topology.ts';
+import type { DomainCounts, NodeScope } from './topology.ts';
 import { sameTopology } from './view.ts';
-import type { ClusterView, NodeView } from './view.ts';
+import type { ClusterView } from './view.ts';
 
 /** How the pods that one constraint selects are distributed now. */
-interface Distribution extends TopologySpreadConstraint {
-  /** Pods by domain; empty domains are left out. */
-  readonly counts: ReadonlyMap<string, number>;
+interface Distribution {
+  readonly constraint: TopologySpreadConstraint;
+  readonly pods: DomainCounts;
   readonly selects: (pod: PodTraits) => boolean;
-  readonly countDomains: () => number;
 }
 
 const skewed = ["node(s) didn't match pod topology spread constraints"];
@@ -35,35 +34,29 @@ export const topologySpreadFilter: Filter = {
     : ['podChanged', 'roomFreed', 'nodeDeleted'].includes(event.type)),
   prepare({ pod }, view) {
     const checks = distributionsOf(pod, view, 'DoNotSchedule').map((distribution) => skewCheck(pod, distribution));
-    if (checks.length === 0) return null;
-    return (node) => {
-      for (const check of checks) {
-        const reasons = check(node);
-        if (reasons.length > 0) return reasons;
-      }
-      return content;
-    };
+    return checks.length === 0 ? null : allOf(checks);
   },
 };
 
-function skewCheck(pod: Pod, distribution: Distribution): NodeCheck {
-  const { topologyKey, maxSkew, minDomains = 1, counts, selects } = distribution;
-  const self = selects(traitsOf(pod)) ? 1 : 0, domains = distribution.countDomains();
+function skewCheck(pod: Pod, { constraint: { maxSkew, minDomains = 1 }, pods, selects }: Distribution): NodeCheck {
+  const self = selects(traitsOf(pod)) ? 1 : 0, domains = pods.topology.eligible.length;
   // The runner-up becomes the minimum if nominated pods fill the emptiest domain.
-  let lowest = domains > counts.size ? 0 : Infinity, runnerUp = domains > counts.size + 1 ? 0 : Infinity;
-  for (const count of counts.values()) {
-    runnerUp = Math.min(runnerUp, Math.max(lowest, count));
+  let lowest = Infinity, runnerUp = Infinity;
+  for (const domain of pods.topology.eligible) {
+    const count = pods.counts[domain] ?? 0;
+    if (count >= runnerUp) continue;
+    runnerUp = Math.max(lowest, count);
     lowest = Math.min(lowest, count);
   }
-  return (node) => {
-    const domain = node.labels.get(topologyKey);
-    if (domain === undefined) return unlabelled;
-    let count = counts.get(domain) ?? 0;
+  const max = (domains < minDomains ? 0 : lowest) + maxSkew - self;
+  return withBounds([{ pods, min: 0, max, needsLabel: true }], (node) => {
+    if (domainOf(pods, node) === 0) return unlabelled;
+    let count = countAt(pods, node);
     const lowestElsewhere = count === lowest ? runnerUp : lowest;
     for (const [other, change] of node.trial ?? []) if (selects(traitsOf(other))) count += change;
     const minimum = domains < minDomains ? 0 : Math.min(count, lowestElsewhere);
     return count + self - minimum > maxSkew ? skewed : content;
-  };
+  });
 }
 
 export const topologySpreadScore: Score = {
@@ -72,12 +65,12 @@ export const topologySpreadScore: Score = {
   rate({ pod }, nodes, view) {
     const distributions = distributionsOf(pod, view, 'ScheduleAnyway');
     if (distributions.length === 0) return [];
-    const labelled = nodes.filter(({ labels }) => distributions.every(({ topologyKey }) => labels.has(topologyKey)));
-    const penalties = distributions.map(({ topologyKey, counts, maxSkew }) => {
-      const domains = labelled.map(({ labels }) => labels.get(topologyKey) ?? '');
+    const labelled = nodes.filter((node) => distributions.every(({ pods }) => domainOf(pods, node) !== 0));
+    const penalties = distributions.map(({ pods, constraint: { maxSkew } }) => {
+      const domains = labelled.map((node) => domainOf(pods, node));
       // A pod weighs more in a topology of many small domains, where counts are lower.
       const podWeight = Math.log(new Set(domains).size + 2);
-      return domains.map((domain) => (counts.get(domain) ?? 0) * podWeight + maxSkew - 1);
+      return domains.map((domain) => (pods.counts[domain] ?? 0) * podWeight + maxSkew - 1);
     });
     const totals = labelled.map((_, at) => Math.round(penalties.reduce((sum, each) => sum + (each[at] ?? 0), 0)));
     const least = totals.reduce((a, b) => Math.min(a, b), Infinity), most = totals.reduce((a, b) => Math.max(a, b), 0);
@@ -101,49 +94,20 @@ function distributionsOf(
     const isEmpty = Object.keys(selector?.matchLabels ?? {}).length + (selector?.matchExpressions?.length ?? 0) === 0;
     const selects = ({ namespace, labels, terminating }: PodTraits): boolean =>
       !isEmpty && !terminating && namespace === (pod.metadata.namespace ?? '') && matchesSelector(selector, labels);
-    const counts = new Map<string, number>();
-    for (const group of isEmpty ? [] : view.index.select(selector).filter(selects)) {
-      for (const [name, count] of group.nodes) {
-        const domain = domainOf(scope, view.nodes.get(name));
-        if (domain !== undefined) tally(counts, domain, count);
-      }
-    }
-    return { ...constraint, counts, selects, countDomains: () => countDomains(view, scope) };
+    const groups = isEmpty ? [] : view.index.select(selector).filter(selects);
+    return { constraint, selects, pods: view.topologies.count(view, groups, constraint.topologyKey, scope) };
   });
 }
 
-/** Says which nodes take part in a constraint. It is plain data, so it can be a cache key. */
-interface Scope {
-  readonly topologyKey: string;
-  readonly requiredLabels: readonly string[];
-  readonly spec: Pick<Pod['spec'], 'nodeSelector' | 'affinity'>;
-  /** Undefined if taints are ignored. */
-  readonly tolerations: Pod['spec']['tolerations'];
-}
-
-function scopeOf({ spec }: Pod, constraint: TopologySpreadConstraint, requiredLabels: readonly string[]): Scope {
-  const { nodeSelector = {}, affinity: { nodeAffinity = {} } = {}, tolerations = [] } = spec;
+/** The nodes that take part in a constraint. */
+function scopeOf({ spec }: Pod, constraint: TopologySpreadConstraint, requiredLabels: readonly string[]): NodeScope {
+  const { nodeSelector = {}, affinity: { nodeAffinity = {} } = {} } = spec;
+  const wanted = constraint.nodeAffinityPolicy === 'Ignore' ? {} : { nodeSelector, affinity: { nodeAffinity } };
+  const tolerations = constraint.nodeTaintsPolicy === 'Honor' ? spec.tolerations ?? [] : null;
   return {
-    topologyKey: constraint.topologyKey,
-    requiredLabels,
-    spec: constraint.nodeAffinityPolicy === 'Ignore' ? {} : { nodeSelector, affinity: { nodeAffinity } },
-    tolerations: constraint.nodeTaintsPolicy === 'Honor' ? tolerations : undefined,
+    id: JSON.stringify([requiredLabels, wanted, tolerations]),
+    includes: ({ labels, taints, node }) => requiredLabels.every((key) => labels.has(key))
+      && (tolerations === null || taints.every((taint) => tolerations.some((each) => tolerates(each, taint))))
+      && matchesNodeAffinity(wanted, node),
   };
-}
-
-/** Undefined if the node takes no part. */
-function domainOf(scope: Scope, node: NodeView | undefined): string | undefined {
-  if (node === undefined || !scope.requiredLabels.every((key) => node.labels.has(key))) return undefined;
-  const tolerated = node.taints.every((taint) => scope.tolerations?.some((each) => tolerates(each, taint)) ?? true);
-  return tolerated && matchesNodeAffinity(scope.spec, node.node) ? node.labels.get(scope.topologyKey) : undefined;
-}
-
-function countDomains({ domainCounts, ordered }: ClusterView, scope: Scope): number {
-  const key = JSON.stringify(scope), cached = domainCounts.get(key);
-  if (cached !== undefined) return cached;
-  const domains = new Set(ordered.map((node) => domainOf(scope, node)));
-  domains.delete(undefined);
-  if (domainCounts.size >= schedulerLimits.domainCountsMax) domainCounts.clear();
-  domainCounts.set(key, domains.size);
-  return domains.size;
 }

@@ -17,6 +17,7 @@ import { lowerBound } from '../../../cluster/state/order.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { runtimeOf } from '../../agents/pod/runtime-fit.ts';
 import { isForScheduler } from './bind.ts';
 import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
 import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
@@ -27,9 +28,12 @@ import type { PodGroup } from './pod-index.ts';
 import { claimKeysOf, createStorageView, updateStorageView } from './storage-view.ts';
 import type { StorageView } from './storage-view.ts';
 import { tally } from './tally.ts';
+import { TopologyIndex } from './topology.ts';
 
 export interface NodeView {
   readonly name: string;
+  /** Its index in the view's `ordered`. */
+  position: number;
   node: Node;
   labels: ReadonlyMap<string, string>;
   ready: boolean;
@@ -67,6 +71,13 @@ export interface ClusterView {
   readonly nodes: Map<string, NodeView>;
   /** Sorted by name; the order in which nodes are looked at. */
   ordered: NodeView[];
+  /** By position. A node gets a version that was never used before whenever it or the pods on it change. */
+  readonly versions: number[];
+  lastVersion: number;
+  /** Nodes by container runtime. */
+  readonly runtimes: Map<string | undefined, number>;
+  /** The number of PreferNoSchedule taints on all nodes. */
+  softTaints: number;
   readonly pods: Map<ObjectKey, Placed>;
   /** Also of nodes that are not there (yet). */
   readonly podsByNode: Map<string, Set<ObjectKey>>;
@@ -79,14 +90,13 @@ export interface ClusterView {
   readonly index: PodIndex;
   readonly namespaces: Map<string, Labels>;
   readonly storage: StorageView;
-  /** A cache for topology spread, cleared when nodes, their labels or their taints change. */
-  readonly domainCounts: Map<string, number>;
+  readonly topologies: TopologyIndex;
 }
 
 export const createView = (): ClusterView => ({
   nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
-  index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), domainCounts: new Map(),
-  owners: new Map(), podsCounted: 0,
+  index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), topologies: new TopologyIndex(),
+  owners: new Map(), podsCounted: 0, versions: [], lastVersion: 0, runtimes: new Map(), softTaints: 0,
 });
 
 /** Takes in one applied change. */
@@ -135,13 +145,16 @@ export function viewText(view: ClusterView): string {
 function seeNode(view: ClusterView, node: Node): void {
   const { name } = node.metadata;
   const known = view.nodes.get(name);
-  if (known === undefined || !sameTopology(known.node, node)) view.domainCounts.clear();
+  if (known === undefined || !sameTopology(known.node, node)) view.topologies.clear();
   if (known !== undefined) {
+    countNode(view, known, -1);
     Object.assign(known, factsOf(node));
+    countNode(view, known, 1);
     return;
   }
   const fresh: NodeView = {
     name,
+    position: 0,
     ...factsOf(node),
     hostPorts: new Map(),
     owners: new Map(),
@@ -160,6 +173,9 @@ function seeNode(view: ClusterView, node: Node): void {
   view.nodes.set(name, fresh);
   const at = lowerBound(view.ordered, (one) => one.name < name ? -1 : 1);
   view.ordered = view.ordered.toSpliced(at, 0, fresh);
+  view.versions.splice(at, 0, 0);
+  renumber(view, at);
+  countNode(view, fresh, 1);
   for (const key of view.podsByNode.get(name) ?? []) {
     const placed = view.pods.get(key);
     if (placed !== undefined) countPod(fresh, placed, 1);
@@ -188,9 +204,24 @@ function factsOf(node: Node): Pick<NodeView, 'node' | 'labels' | 'ready' | 'tain
 }
 
 function dropNode(view: ClusterView, name: string): void {
+  const node = view.nodes.get(name);
+  if (node === undefined) return;
+  countNode(view, node, -1);
   view.nodes.delete(name);
-  view.domainCounts.clear();
-  view.ordered = view.ordered.filter((one) => one.name !== name);
+  view.topologies.clear();
+  view.ordered = view.ordered.toSpliced(node.position, 1);
+  view.versions.splice(node.position, 1);
+  renumber(view, node.position);
+}
+
+function renumber({ ordered }: ClusterView, from: number): void {
+  for (let at = from; at < ordered.length; at++) (ordered[at] as NodeView).position = at;
+}
+
+function countNode(view: ClusterView, { node, softTaints, position }: NodeView, sign: 1 | -1): void {
+  tally(view.runtimes, runtimeOf(node.status?.nodeInfo), sign);
+  view.softTaints += sign * softTaints.length;
+  view.versions[position] = ++view.lastVersion;
 }
 
 /** A copy to try things on: what is counted there changes nothing else. */
@@ -263,7 +294,7 @@ function addPod(view: ClusterView, key: ObjectKey, pod: Pod, name: string, assum
   const there = view.podsByNode.get(placed.node) ?? new Set();
   view.podsByNode.set(placed.node, there.add(key));
   const node = view.nodes.get(placed.node);
-  if (node !== undefined) countPod(node, placed, 1);
+  if (node !== undefined) countOnNode(view, node, placed, 1);
 }
 
 function removePod(view: ClusterView, key: ObjectKey): void {
@@ -276,7 +307,13 @@ function removePod(view: ClusterView, key: ObjectKey): void {
   there?.delete(key);
   if (there?.size === 0) view.podsByNode.delete(placed.node);
   const node = view.nodes.get(placed.node);
-  if (node !== undefined) countPod(node, placed, -1);
+  if (node !== undefined) countOnNode(view, node, placed, -1);
+}
+
+function countOnNode(view: ClusterView, node: NodeView, placed: Placed, sign: 1 | -1): void {
+  countPod(node, placed, sign);
+  view.topologies.update(placed.group, node, sign);
+  view.versions[node.position] = ++view.lastVersion;
 }
 
 function countInCluster(view: ClusterView, { pod, owner, node }: Placed, sign: 1 | -1): void {

@@ -1,0 +1,110 @@
+// Counts placed pods by topology domain, for affinity and spreading. Domains are numbered, and the counts of pod
+// groups are updated as pods come and go, so a placement doesn't have to count them again.
+
+import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
+import type { PodGroup } from './pod-index.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+/** How one label divides the nodes. */
+export interface Topology {
+  /** Each node's domain, by the node's position. Domain 0 holds the nodes without the label. */
+  readonly domains: Int32Array;
+  /** The same, but also 0 for nodes that are out of scope. */
+  readonly counted: Int32Array;
+  /** The domains that have a node in scope. */
+  readonly eligible: readonly number[];
+  /** The number of domains, including domain 0. */
+  readonly size: number;
+}
+
+/** Limits the nodes whose pods are counted. Scopes with the same id must include the same nodes. */
+export interface NodeScope { readonly id: string; includes(node: NodeView): boolean }
+
+/** Read-only, and valid until the view changes. */
+export interface DomainCounts {
+  readonly topology: Topology;
+  /** Pods by domain. Domain 0 has none. */
+  readonly counts: Int32Array;
+}
+
+export const domainOf = ({ topology }: DomainCounts, node: NodeView): number => topology.domains[node.position] ?? 0;
+
+export const countAt = (pods: DomainCounts, node: NodeView): number => pods.counts[domainOf(pods, node)] ?? 0;
+
+export class TopologyIndex {
+  readonly #topologies = new Map<string, Topology>();
+  readonly #counts = new Map<PodGroup, Map<Topology, Int32Array>>();
+  #arrays = 0;
+
+  /** The pods of these groups by the domains of the label `key`. A group that is listed twice counts twice. */
+  count(view: ClusterView, groups: readonly PodGroup[], key: string, scope?: NodeScope): DomainCounts {
+    if (this.#arrays >= schedulerLimits.domainCountsMax) this.clear();
+    const topology = this.#topologyOf(view, key, scope), [first] = groups;
+    if (first !== undefined && groups.length === 1) return { topology, counts: this.#countsOf(view, first, topology) };
+    const counts = new Int32Array(topology.size);
+    for (const group of groups) {
+      if (group.nodes.size < schedulerLimits.cachedGroupNodesMin) addGroup(counts, view, group, topology);
+      else this.#countsOf(view, group, topology).forEach((count, domain) => add(counts, domain, count));
+    }
+    return { topology, counts };
+  }
+
+  /** A pod of the group was added to the node (1) or removed from it (-1). */
+  update(group: PodGroup, node: NodeView, sign: 1 | -1): void {
+    for (const [{ counted }, counts] of this.#counts.get(group) ?? []) add(counts, counted[node.position] ?? 0, sign);
+  }
+
+  /** Call when the set of nodes, their labels or their taints change. */
+  clear(): void {
+    this.#topologies.clear();
+    this.#counts.clear();
+    this.#arrays = 0;
+  }
+
+  #topologyOf(view: ClusterView, key: string, scope: NodeScope | undefined): Topology {
+    const id = scope === undefined ? key : `${key} ${scope.id}`;
+    let topology = this.#topologies.get(id);
+    if (topology === undefined) {
+      topology = numberDomains(view.ordered, key, scope);
+      this.#topologies.set(id, topology);
+      this.#arrays += 1;
+    }
+    return topology;
+  }
+
+  #countsOf(view: ClusterView, group: PodGroup, topology: Topology): Int32Array {
+    const byTopology = this.#counts.get(group) ?? new Map<Topology, Int32Array>();
+    let counts = byTopology.get(topology);
+    if (counts === undefined) {
+      counts = new Int32Array(topology.size);
+      addGroup(counts, view, group, topology);
+      this.#counts.set(group, byTopology.set(topology, counts));
+      this.#arrays += 1;
+    }
+    return counts;
+  }
+}
+
+function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope | undefined): Topology {
+  const numbers = new Map<string | undefined, number>([[undefined, 0]]);
+  const domains = new Int32Array(nodes.length);
+  for (const { labels, position } of nodes) {
+    const value = labels.get(key), domain = numbers.get(value) ?? numbers.size;
+    numbers.set(value, domain);
+    domains[position] = domain;
+  }
+  const counted = scope === undefined ? domains
+    : domains.map((domain, position) => (scope.includes(nodes[position] as NodeView) ? domain : 0));
+  return { domains, counted, eligible: [...new Set(counted)].filter((domain) => domain !== 0), size: numbers.size };
+}
+
+function addGroup(counts: Int32Array, view: ClusterView, group: PodGroup, { counted }: Topology): void {
+  for (const [name, count] of group.nodes) {
+    const node = view.nodes.get(name);
+    if (node !== undefined) add(counts, counted[node.position] ?? 0, count);
+  }
+}
+
+function add(counts: Int32Array, domain: number, count: number): void {
+  if (domain !== 0) counts[domain] = (counts[domain] ?? 0) + count;
+}
