@@ -125,7 +125,7 @@ export function createLeaderActors(services: PeerServices, term: Term): LeaderAc
   ];
   const running = [...definitions, ...stateful].map((definition) => {
     const recorder = createRecorder(services, definition.component);
-    return { recorder, controller: createController(services, term, recorder, definition) };
+    return { recorder, keysOf: definition.keysOf, controller: createController(services, term, recorder, definition) };
   });
   let stopped = false;
   services.trace('leader', 'started', { term });
@@ -134,7 +134,14 @@ export function createLeaderActors(services: PeerServices, term: Term): LeaderAc
       if (stopped) return;
       nodes.changes(changes);
       scheduler.changes(changes);
-      for (const { controller } of running) controller.changes(changes);
+      // Each change goes to all controllers before the next, so that `splitKey` parses its key only once.
+      const state = services.state(), woken: string[][] = [];
+      for (const change of changes) {
+        running.forEach(({ keysOf }, at) => {
+          for (const key of keysOf(state, change)) (woken[at] ??= []).push(key);
+        });
+      }
+      woken.forEach((keys, at) => running[at]?.controller.wake(keys));
     },
     liveness(peer) { if (!stopped) nodes.liveness(peer); },
     figures: () => ({

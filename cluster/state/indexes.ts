@@ -1,11 +1,11 @@
 // Keeps the orders and indexes of a state true to its objects. Called by `apply.ts` and when a snapshot is
 // read.
 
-import { splitKey } from '../ids.ts';
+import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { forget } from '../objects/encoded.ts';
-import { controllerOf, resources } from '../objects/objects.ts';
-import type { KubeObject, Pod, Service } from '../objects/types.ts';
+import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts';
+import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
 import { claimed, released } from './allocate.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';
@@ -24,6 +24,7 @@ export function place(made: Making, key: ObjectKey, object: KubeObject | null): 
     if (before !== null) made.allocations = released(made.allocations, key, before as Service);
     if (object !== null) made.allocations = claimed(made.allocations, key, object as Service);
   }
+  if (resource === resources.endpointSlices) indexSlice(made, key, before, object);
   reown(made, key, before, object);
   if (adoptable.has(resource)) abandon(made, orphansOf(resource, namespace), key, before, object);
 }
@@ -32,6 +33,13 @@ function rebind(made: Making, key: ObjectKey, before: Pod | null, after: Pod | n
   const from = before?.spec.nodeName ?? '', to = after?.spec.nodeName ?? '';
   if (from !== '' && from !== to) made.podsByNode = left(made.podsByNode, from, key);
   if (to !== '') made.podsByNode = joined(made.podsByNode, to, key, after as Pod);
+}
+
+function indexSlice(made: Making, key: ObjectKey, before: KubeObject | null, after: KubeObject | null): void {
+  const serviceOf = ({ metadata: { namespace = '', labels } }: KubeObject): string =>
+    objectKey(resources.services, namespace, labels?.[serviceNameLabel] ?? '');
+  if (before !== null) made.slicesByService = left(made.slicesByService, serviceOf(before), key);
+  if (after !== null) made.slicesByService = joined(made.slicesByService, serviceOf(after), key, after as EndpointSlice);
 }
 
 function reown(made: Making, key: ObjectKey, before: KubeObject | null, after: KubeObject | null): void {

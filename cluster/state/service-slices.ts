@@ -1,20 +1,17 @@
 // Finds the EndpointSlices of a Service without scanning its namespace each time.
 
-import { resources, serviceNameLabel } from '../objects/objects.ts';
+import { objectKey } from '../ids.ts';
+import { resources } from '../objects/objects.ts';
 import type { EndpointSlice, Service } from '../objects/types.ts';
-import { list } from './query.ts';
+import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
-
-/** The state returns the same list until a slice changes. */
-const indexes = new WeakMap<readonly EndpointSlice[], ReadonlyMap<string, readonly EndpointSlice[]>>();
 
 /** The Service's slices of one address type, sorted by name. */
 export function slicesOfService(state: State, { metadata }: Service, addressType = 'IPv4'): readonly EndpointSlice[] {
-  const slices = list<EndpointSlice>(state, resources.endpointSlices, metadata.namespace);
-  const index = indexes.get(slices) ?? Map.groupBy(
-    slices,
-    (slice) => `${slice.addressType}/${slice.metadata.labels?.[serviceNameLabel] ?? ''}`,
-  );
-  indexes.set(slices, index);
-  return index.get(`${addressType}/${metadata.name}`) ?? [];
+  return slicesNaming(state, metadata.namespace ?? '', metadata.name).filter((slice) => slice.addressType === addressType);
+}
+
+/** The slices whose label names this Service, whether or not it exists. Sorted by name. */
+export function slicesNaming(state: State, namespace: string, service: string): readonly EndpointSlice[] {
+  return contentsOf(state).slicesByService.get(objectKey(resources.services, namespace, service))?.values() ?? [];
 }

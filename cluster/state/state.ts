@@ -7,7 +7,7 @@
 
 import { revision, term } from '../ids.ts';
 import type { Revision, Term } from '../ids.ts';
-import type { Pod } from '../objects/types.ts';
+import type { EndpointSlice, Pod } from '../objects/types.ts';
 import { createAllocations } from './allocate.ts';
 import type { Allocations } from './allocate.ts';
 import { Changes } from './changes.ts';
@@ -35,6 +35,8 @@ export interface Contents extends State {
   readonly byOwner: Tree<Tree<Keyed>>;
   /** What a controller may adopt, for nobody controls it: by resource and namespace, then by key. */
   readonly orphans: Tree<Tree<Keyed>>;
+  /** By the key of the Service that their label names, then by key. */
+  readonly slicesByService: Tree<Tree<EndpointSlice>>;
   /** By origin. */
   readonly windows: Tree<CommandWindow>;
   readonly allocations: Allocations;
@@ -58,6 +60,7 @@ class Moving implements Contents {
   get podsByNode(): Tree<Tree<Pod>> { return this.now.podsByNode; }
   get byOwner(): Tree<Tree<Keyed>> { return this.now.byOwner; }
   get orphans(): Tree<Tree<Keyed>> { return this.now.orphans; }
+  get slicesByService(): Tree<Tree<EndpointSlice>> { return this.now.slicesByService; }
   get windows(): Tree<CommandWindow> { return this.now.windows; }
   get allocations(): Allocations { return this.now.allocations; }
   get serviceCidr(): string { return this.now.serviceCidr; }
@@ -77,7 +80,7 @@ export const stateOf = (contents: Contents): State => new Moving(contents);
 export function emptyContents(serviceCidr: string): Contents {
   return {
     revision: revision(0), term: term(0), digest: [0, 0], objects: Objects.none, podsByNode: Tree.empty,
-    byOwner: Tree.empty, orphans: Tree.empty, windows: Tree.empty,
+    byOwner: Tree.empty, orphans: Tree.empty, slicesByService: Tree.empty, windows: Tree.empty,
     allocations: createAllocations(serviceCidr), serviceCidr, changes: Changes.none,
     level: featureLevels.initial, levelIndex: 0,
   };

@@ -40,8 +40,8 @@ function concerned(_: State, { type, key, object, previous }: Change): readonly 
   }
   if (resource === resources.endpointSlices) return namespace === 'default' && isOurs(object) ? [theKey] : [];
   if (resource !== resources.nodes || name === '') return [];
-  const same = previous !== null && type !== 'DELETED'
-    && sameContent(serverOf(previous as Node), serverOf(object as Node));
+  const same = previous === null || type === 'DELETED' ? serverOf((previous ?? object) as Node) === null
+    : sameContent(serverOf(previous as Node), serverOf(object as Node));
   return same ? [] : [theKey];
 }
 

@@ -38,9 +38,14 @@ const isOutOfService = (node: Node): boolean =>
 
 function concerned(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
-  if (resource === resources.pods && type !== 'DELETED') return [key];
+  if (resource === resources.pods && type !== 'DELETED') return mayBeGarbage(state, object as Pod) ? [key] : [];
   const gone = resource === resources.nodes && (type === 'DELETED' || isOutOfService(object));
   return gone ? podsOnNode(state, name || object.metadata.name).map((pod) => keyOf(resources.pods, pod)) : [];
+}
+
+function mayBeGarbage(state: State, pod: Pod): boolean {
+  return isTerminating(pod)
+    || (isPlaced(pod) && get(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? '')) === null);
 }
 
 export function collectPod(state: State, key: string, context: ReconcileContext): Reconciliation {

@@ -13,7 +13,8 @@ import type { Sample } from './sample.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
 export interface Shortlist {
-  readonly nodes: readonly NodeView[];
+  /** The feasible nodes. */
+  readonly positions: Int32Array;
   /** Each node's score so far. */
   readonly totals: Float64Array;
   /** The scores that are still to be added. */
@@ -31,8 +32,9 @@ interface Cache {
   readonly profile: Profile;
   /** By the plugins' keys. Null for a key that only one pod has had so far. */
   readonly ratings: Map<string, Ratings | null>;
-  /** Holds the shortlist's totals, to save an allocation per pod. One element per node. */
-  readonly scratch: Float64Array;
+  /** Space for the shortlist, to save allocations. One element per node. */
+  readonly positions: Int32Array;
+  readonly totals: Float64Array;
 }
 
 const rejected = -Infinity;
@@ -58,58 +60,69 @@ export function searchCached(
     return cachedScores.reduce((sum, score) => sum + score.weight * (score.rate(candidate, [node], view)[0] ?? 0), 0);
   }
   const checks = filters.filter(({ filter }) => filter.cacheKey === undefined).map(({ check }) => check);
-  const nodes = collect(view, sampleOf(view.ordered.length, view, profile), ratings, rate, checks, cache.scratch);
+  const found = collect(view, sampleOf(view.ordered.length, view, profile), ratings, rate, checks, cache);
   const scores = profile.scores.filter((score) => score.cacheKey === undefined && !score.isUniform?.(candidate, view));
-  return { nodes, totals: cache.scratch, scores };
+  return { positions: cache.positions.subarray(0, found), totals: cache.totals, scores };
 }
 
-/** Returns the feasible nodes of the sample, and writes their cached scores to `totals`. */
+/** Writes the feasible nodes of the sample and their cached scores to the cache's shortlist. Returns how many. */
 function collect(
   { ordered, versions }: ClusterView, { start, stride, enough }: Sample, ratings: Ratings,
-  rate: (node: NodeView) => number, checks: readonly NodeCheck[], totals: Float64Array,
-): readonly NodeView[] {
+  rate: (node: NodeView) => number, checks: readonly NodeCheck[], { positions, totals }: Cache,
+): number {
   const bounds = checks.flatMap((check) => check.bounds ?? []);
   const others = checks.filter((check) => check.bounds === undefined);
-  const count = ordered.length, feasible: NodeView[] = [];
-  for (let left = count, at = start; left > 0 && feasible.length < enough; left--, at += stride) {
-    if (at >= count) at -= count;
-    if (!isWithin(bounds, at)) continue;
-    const node = ordered[at] as NodeView, version = versions[at] as number;
-    if (ratings.versions[at] !== version) {
-      ratings.totals[at] = rate(node);
-      ratings.versions[at] = version;
+  const count = ordered.length, { versions: rated, totals: known } = ratings;
+  let found = 0, next = start;
+  // Each bound narrows a whole batch in a loop of its own, which is several times faster than a loop over bounds.
+  for (let left = count; left > 0 && found < enough; left -= enough) {
+    let end = found + Math.min(left, enough);
+    for (let at = found; at < end; at++) {
+      positions[at] = next;
+      next += next + stride < count ? stride : stride - count;
     }
-    const total = ratings.totals[at] as number;
-    if (total === rejected || (others.length > 0 && !passes(others, node))) continue;
-    totals[feasible.length] = total;
-    feasible.push(node);
+    for (const bound of bounds) end = narrow(positions, found, end, bound);
+    for (let at = found; at < end && found < enough; at++) {
+      const position = positions[at] as number, version = versions[position] as number;
+      if (rated[position] !== version) {
+        known[position] = rate(ordered[position] as NodeView);
+        rated[position] = version;
+      }
+      const total = known[position] as number;
+      if (total === rejected || (others.length > 0 && !passes(others, ordered[position] as NodeView))) continue;
+      positions[found] = position;
+      totals[found++] = total;
+    }
   }
-  return feasible;
+  return found;
 }
 
 const passes = (checks: readonly NodeCheck[], node: NodeView): boolean =>
   checks.every((check) => check(node).length === 0);
 
-function isWithin(bounds: readonly DomainBound[], position: number): boolean {
-  for (let at = 0; at < bounds.length; at++) {
-    const { pods, min, max, needsLabel } = bounds[at] as DomainBound;
-    const domain = pods.topology.domains[position] as number, count = pods.counts[domain] as number;
-    if (count < min || count > max || (domain === 0 && needsLabel)) return false;
+/** Compacts the range to the nodes that are within the bound, and returns its new end. */
+function narrow(positions: Int32Array, start: number, end: number, { pods, min, max, needsLabel }: DomainBound): number {
+  const { counts, topology: { domains } } = pods, firstDomain = needsLabel ? 1 : 0;
+  let kept = start;
+  for (let at = start; at < end; at++) {
+    const position = positions[at] as number, domain = domains[position] as number, count = counts[domain] as number;
+    if (count >= min && count <= max && domain >= firstDomain) positions[kept++] = position;
   }
-  return true;
+  return kept;
 }
 
 function cacheOf(view: ClusterView, profile: Profile): Cache {
+  const { length } = view.ordered;
   let cache = caches.get(view);
-  if (cache?.profile !== profile || cache.scratch.length !== view.ordered.length) {
-    cache = { profile, ratings: new Map(), scratch: new Float64Array(view.ordered.length) };
+  if (cache?.profile !== profile || cache.totals.length !== length) {
+    cache = { profile, ratings: new Map(), positions: new Int32Array(length), totals: new Float64Array(length) };
     caches.set(view, cache);
   }
   return cache;
 }
 
 /** Null the first time: a pod that is unlike any other isn't worth the memory. */
-function ratingsFor({ ratings, scratch: { length } }: Cache, key: string): Ratings | null {
+function ratingsFor({ ratings, totals: { length } }: Cache, key: string): Ratings | null {
   const known = ratings.get(key);
   if (known) return known;
   if (known === undefined && ratings.size >= schedulerLimits.cachedPodShapesMax) ratings.clear();

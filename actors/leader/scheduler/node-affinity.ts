@@ -19,6 +19,7 @@ export const nodeAffinityFilter: Filter = {
 export const nodeAffinityScore: Score = {
   name: 'NodeAffinity',
   weight: 2,
+  isUniform: ({ pod }) => !pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution?.length,
   rate({ pod }, nodes) {
     const terms = pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
     if (terms.length === 0) return [];

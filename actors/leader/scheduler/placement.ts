@@ -2,7 +2,6 @@
 // The answer is a function of the pod, the view and the profile.
 
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
-import { hash32, hashText } from '../../../cluster/random.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import { searchCached } from './cached-search.ts';
 import type { Shortlist } from './cached-search.ts';
@@ -10,6 +9,7 @@ import type { Filter, PreparedFilter } from './plugin.ts';
 import { defaultProfile, policyPlugin } from './profile.ts';
 import type { Profile } from './profile.ts';
 import { sampleOf } from './sample.ts';
+import { pickBest } from './ties.ts';
 import { nodesPromised } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
@@ -86,7 +86,8 @@ function searchNodes(
       objections.filters.push(policyPlugin);
       feasible = feasible.filter((_, index) => typeof verdicts[index] === 'number');
     }
-    const best = bestOf(candidate, view, profile, { nodes: feasible, totals, scores: profile.scores });
+    const positions = new Int32Array(feasible.map(({ position }) => position));
+    const best = bestOf(candidate, view, profile, { positions, totals, scores: profile.scores });
     if (best !== null) return { node: best.name };
   }
   const counts = [...Map.groupBy(objections.reasons, String)].map(([reason, { length }]) => `${length} ${reason}`);
@@ -119,35 +120,16 @@ function refusal(nodes: number, reasons: readonly string[], filters: readonly st
 
 /** The node with the highest sum of weighted scores. */
 function bestOf(
-  candidate: Candidate, view: ClusterView, { ties }: Profile, { nodes, totals, scores }: Shortlist,
+  candidate: Candidate, view: ClusterView, { ties }: Profile, { positions, totals, scores }: Shortlist,
 ): NodeView | null {
-  const first = nodes[0];
-  if (first === undefined || nodes.length === 1) return first ?? null;
-  for (const { weight, rate } of scores) {
-    const rates = rate(candidate, nodes, view);
-    for (let at = 0; at < rates.length; at++) totals[at] = (totals[at] ?? 0) + weight * (rates[at] ?? 0);
+  if (positions.length === 0) return null;
+  if (positions.length > 1 && scores.length > 0) {
+    const nodes: NodeView[] = [];
+    for (const position of positions) nodes.push(view.ordered[position] as NodeView);
+    for (const { weight, rate } of scores) {
+      const rates = rate(candidate, nodes, view);
+      for (let at = 0; at < rates.length; at++) totals[at] = (totals[at] ?? 0) + weight * (rates[at] ?? 0);
+    }
   }
-  const podHash = hashText(`${candidate.pod.metadata.uid}/`), countsPods = ties === 'fewest-pods';
-  let best = first, bestTotal = -Infinity, bestPods = Infinity, bestHash = 0;
-  for (let at = 0; at < nodes.length; at++) {
-    const total = totals[at] as number;
-    if (total < bestTotal) continue;
-    const node = nodes[at] as NodeView, pods = countsPods ? node.used.pods : 0;
-    if (total === bestTotal && pods > bestPods) continue;
-    const hash = tieHash(ties, podHash, node), isTied = total === bestTotal && pods === bestPods;
-    if (isTied && (hash > bestHash || (hash === bestHash && node.position > best.position))) continue;
-    best = node;
-    bestTotal = total;
-    bestPods = pods;
-    bestHash = hash;
-  }
-  return best;
-}
-
-/** Spreads pods of different owners over equal nodes. The lowest wins, and then the first by name. */
-function tieHash(ties: Profile['ties'], podHash: number, { name }: NodeView): number {
-  if (ties === 'name') return 0;
-  const hash = hashText(name, podHash);
-  // FNV gives similar names similar hashes, so a uniform choice needs a second mix.
-  return ties === 'random' ? hash32(hash) : hash;
+  return view.ordered[pickBest(view, positions, totals, ties, candidate.pod.metadata.uid)] ?? null;
 }

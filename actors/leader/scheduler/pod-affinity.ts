@@ -84,6 +84,11 @@ function conflictCheck(
 export const podAffinityScore: Score = {
   name: 'InterPodAffinity',
   weight: 2,
+  isUniform({ pod }, view) {
+    const { terms, labels } = traitsOf(pod);
+    return terms.every(({ required }) => required)
+      && view.index.interestedIn(labels).every((group) => group.terms.every(repels));
+  },
   rate({ pod }, nodes, view) {
     const self = traitsOf(pod), found: Match[] = [];
     for (const term of self.terms.filter(({ required }) => !required)) {

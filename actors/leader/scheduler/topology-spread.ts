@@ -62,6 +62,7 @@ function skewCheck(pod: Pod, { constraint: { maxSkew, minDomains = 1 }, pods, se
 export const topologySpreadScore: Score = {
   name: 'PodTopologySpread',
   weight: 2,
+  isUniform: ({ pod }) => !pod.spec.topologySpreadConstraints?.some((each) => each.whenUnsatisfiable === 'ScheduleAnyway'),
   rate({ pod }, nodes, view) {
     const distributions = distributionsOf(pod, view, 'ScheduleAnyway');
     if (distributions.length === 0) return [];

@@ -74,6 +74,8 @@ export interface ClusterView {
   /** By position. A node gets a version that was never used before whenever it or the pods on it change. */
   readonly versions: number[];
   lastVersion: number;
+  /** Each node's `used.pods`, by position. */
+  readonly podCounts: number[];
   /** Nodes by container runtime. */
   readonly runtimes: Map<string | undefined, number>;
   /** The number of PreferNoSchedule taints on all nodes. */
@@ -96,7 +98,7 @@ export interface ClusterView {
 export const createView = (): ClusterView => ({
   nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
   index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), topologies: new TopologyIndex(),
-  owners: new Map(), podsCounted: 0, versions: [], lastVersion: 0, runtimes: new Map(), softTaints: 0,
+  owners: new Map(), podsCounted: 0, versions: [], lastVersion: 0, podCounts: [], runtimes: new Map(), softTaints: 0,
 });
 
 /** Takes in one applied change. */
@@ -174,11 +176,12 @@ function seeNode(view: ClusterView, node: Node): void {
   const at = lowerBound(view.ordered, (one) => one.name < name ? -1 : 1);
   view.ordered = view.ordered.toSpliced(at, 0, fresh);
   view.versions.splice(at, 0, 0);
+  view.podCounts.splice(at, 0, 0);
   renumber(view, at);
   countNode(view, fresh, 1);
   for (const key of view.podsByNode.get(name) ?? []) {
     const placed = view.pods.get(key);
-    if (placed !== undefined) countPod(fresh, placed, 1);
+    if (placed !== undefined) countOnNode(view, fresh, placed, 1);
   }
 }
 
@@ -211,6 +214,7 @@ function dropNode(view: ClusterView, name: string): void {
   view.topologies.clear();
   view.ordered = view.ordered.toSpliced(node.position, 1);
   view.versions.splice(node.position, 1);
+  view.podCounts.splice(node.position, 1);
   renumber(view, node.position);
 }
 
@@ -280,9 +284,21 @@ function seePod(view: ClusterView, key: ObjectKey, pod: Pod): void {
     if (known !== undefined) removePod(view, key);
     return;
   }
+  if (known?.assumed === true && isAsAssumed(known, pod)) {
+    known.assumed = false;
+    known.pod = pod;
+    view.podsCounted += 1;
+    return;
+  }
   const counted = known?.uid === pod.metadata.uid && known.node === node && !known.assumed;
   if (counted && sameLabels(known.pod, pod) && known.group.terminating === isTerminating(pod)) known.pod = pod;
   else addPod(view, key, pod, node, false);
+}
+
+/** The pod was bound where it was assumed, and nothing else changed that the view counts. */
+function isAsAssumed({ uid, node, owner, pod: assumed }: Placed, pod: Pod): boolean {
+  return pod.metadata.uid === uid && !isTerminating(pod) && sameLabels(assumed, pod)
+    && (controllerOf(pod)?.uid ?? null) === owner && sameContent({ ...assumed.spec, nodeName: node }, pod.spec);
 }
 
 function addPod(view: ClusterView, key: ObjectKey, pod: Pod, name: string, assumed: boolean): void {
@@ -312,6 +328,7 @@ function removePod(view: ClusterView, key: ObjectKey): void {
 
 function countOnNode(view: ClusterView, node: NodeView, placed: Placed, sign: 1 | -1): void {
   countPod(node, placed, sign);
+  view.podCounts[node.position] = node.used.pods;
   view.topologies.update(placed.group, node, sign);
   view.versions[node.position] = ++view.lastVersion;
 }

@@ -17,6 +17,7 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
+import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
@@ -47,9 +48,8 @@ const isMirror = ({ metadata }: EndpointSlice): boolean => metadata.labels?.[man
 
 export function mirror(state: State, key: string, context: ReconcileContext): Reconciliation {
   const { namespace, name } = splitKey(key as ObjectKey), endpoints = get<Endpoints>(state, key as ObjectKey);
-  const known = list<EndpointSlice>(state, resources.endpointSlices, namespace).filter((slice) =>
-    isMirror(slice) && slice.metadata.labels?.[serviceNameLabel] === name
-    && slice.metadata.deletionTimestamp === undefined);
+  const known = slicesNaming(state, namespace, name)
+    .filter((slice) => isMirror(slice) && slice.metadata.deletionTimestamp === undefined);
   const service = get<Service>(state, objectKey(resources.services, namespace, name));
   const wanted = endpoints !== null && isMirrored(endpoints, service) ? slicesOf(endpoints) : [];
   const ops: Op[] = [], rest = [...known];

@@ -16,6 +16,7 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
+import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
@@ -58,8 +59,7 @@ export function gather(state: State, key: string, context: ReconcileContext): Re
   }
   const selects = service.spec.type !== 'ExternalName' && Object.keys(service.spec.selector ?? {}).length > 0;
   if (service.metadata.deletionTimestamp !== undefined || (!selects && !isApi)) return nothing;
-  const slices = list<EndpointSlice>(state, resources.endpointSlices, namespace)
-    .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name);
+  const slices = slicesNaming(state, namespace, name);
   // Their controller gives a Service without endpoints an empty one: it has not come to it yet.
   if (slices.length === 0) return nothing;
   const { subsets, cut } = subsetsOf(slices);

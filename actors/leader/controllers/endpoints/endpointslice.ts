@@ -20,6 +20,7 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
+import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
@@ -50,9 +51,8 @@ export function reconcileSlices(state: State, key: string, context: ReconcileCon
   const namespace = service.metadata.namespace ?? '';
   const pods = list<Pod>(state, resources.pods, namespace)
     .filter((pod) => matchesLabels(service.spec.selector, pod.metadata.labels) && isEndpoint(pod));
-  const slices = list<EndpointSlice>(state, resources.endpointSlices, namespace)
-    .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === service.metadata.name
-      && metadata.labels[managedByLabel] === managedBy && metadata.deletionTimestamp === undefined);
+  const slices = slicesNaming(state, namespace, service.metadata.name)
+    .filter(({ metadata }) => metadata.labels?.[managedByLabel] === managedBy && metadata.deletionTimestamp === undefined);
   const ops = planSlices(service, groupByPorts(state, service, pods), slices, context);
   return ops.length === 0 ? nothing : { steps: [{ ops }] };
 }
@@ -75,6 +75,7 @@ function servicesOf(state: State, { key, object, previous }: Change): readonly s
     return moved ? [...endpointSliceController.allKeys(state)] : [];
   }
   if (resource !== resources.pods) return [];
+  if (!isEndpoint(object as Pod) && (previous === null || !isEndpoint(previous as Pod))) return [];
   return list<Service>(state, resources.services, namespace)
     .filter(({ spec }) => matchesLabels(spec.selector, object.metadata.labels)
       || (previous !== null && matchesLabels(spec.selector, previous.metadata.labels)))
