@@ -45,7 +45,7 @@ export const leaderLimits = {
   /** Objects that one command of the garbage, namespace or event collector removes. */
   collectedPerCommand: 64,
   eventCollectionIntervalMs: 30_000,
-  /** A Service's routes wait this long for more changes. */
+  /** The shortest time between two updates of a node's routes, so that a burst of changes shares one. */
   routesSettleMs: 50,
   /** Events (the Kubernetes object) not yet written by one recorder; the newest is dropped beyond it. */
   recorderPendingMax: 4_096,

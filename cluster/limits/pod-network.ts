@@ -16,6 +16,11 @@ export const podNetworkLimits = {
   healthCheckIdleMs: 10_000,
   /** Clients remembered for session affinity, per endpoint in the kernel and per port in the relay. */
   affinityClientsMax: 65_535,
+  /**
+   * A Service port with up to this many endpoints gets a rule for each; with more it gets a map. Every map makes all
+   * nft commands slower, while a rule only costs a new connection one more comparison.
+   */
+  endpointRulesMax: 16,
   /** How often the kernel's rules are checked. This bounds the outage after a firewall reload. */
   repairIntervalMs: 2_000,
   /** How often links and iptables rules are checked as well, which takes several commands. */

@@ -137,4 +137,23 @@ test('the actor applies a table once after a burst of changes, and none that is 
   actor.stop();
 });
 
+test('the first change after a quiet time is applied at once, and leaves other routes the same objects', () => {
+  const world = createWorld(), actor = createServiceActor(world.services);
+  const add = (name) => create(world, `{apiVersion: v1, kind: Service, metadata: {name: ${name}}, spec: {ports: [{port: 80}]}}`);
+  world.listen((changes) => actor.changes(concernsOf(changes)));
+  world.lead();
+  world.run(1_000);
+  const [first] = world.routes();
+  add('s');
+  world.run(1);
+  add('t');
+  patch(world, 'services', 'kubernetes', 'metadata: {labels: {a: b}}');
+  world.run(1);
+  assert.is(world.routes().length, 2);
+  world.run(100);
+  assert.equal(world.routes(), routesFor(world.state));
+  assert.is(world.routes()[0], first);
+  actor.stop();
+});
+
 test.run();

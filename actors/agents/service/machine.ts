@@ -1,7 +1,7 @@
 // Keeps this machine's traffic table true to the Services and their endpoints. It runs on every peer,
 // leader or not, from local state: a peer that hears nobody keeps the last known routes.
 //
-// settled → gathering (a short time, in which more changes join) → settled
+// settled → gathering (until `routesSettleMs` after the last update, so only bursts wait) → settled
 // What always holds: only Services that a change concerned are looked at again, and the port is called only
 // with a table that differs from the one it has.
 
@@ -35,12 +35,13 @@ interface ServiceActorContext {
   /** Services to look at again. Keys hold slashes, so none is integer-like. */
   dirty: Record<string, true>;
   all: boolean;
+  redrawnAtMs: number;
 }
 
 export function createServiceActor(
   services: PeerServices, viewpoint: ViewpointTracker = trackViewpoint(services),
 ): ServiceActor {
-  const actor = startRoot(routesMachine(createTable(services, viewpoint)), {
+  const actor = startRoot(routesMachine(createTable(services, viewpoint), () => services.nowMs()), {
     id: 'service-routes',
     clock: services.clock,
   });
@@ -53,9 +54,10 @@ export function createServiceActor(
   };
 }
 
-function routesMachine(table: Table) {
+function routesMachine(table: Table, nowMs: () => number) {
   return setup({
     types: { context: {} as ServiceActorContext, events: {} as ServiceActorEvent },
+    delays: { settle: ({ context }) => Math.max(0, context.redrawnAtMs + limits.routesSettleMs - nowMs()) },
     actions: {
       mark: ({ context, event }) => {
         if (event.type === 'all') context.all = true;
@@ -65,11 +67,12 @@ function routesMachine(table: Table) {
         table.redraw(context.all ? null : Object.keys(context.dirty));
         context.dirty = {};
         context.all = false;
+        context.redrawnAtMs = nowMs();
       },
     },
   }).createMachine({
     id: 'service-routes',
-    context: () => ({ dirty: {}, all: true }),
+    context: () => ({ dirty: {}, all: true, redrawnAtMs: nowMs() }),
     initial: 'gathering',
     states: {
       settled: {
@@ -80,7 +83,7 @@ function routesMachine(table: Table) {
       },
       gathering: {
         on: { changed: { actions: 'mark' }, all: { actions: 'mark' } },
-        after: { [limits.routesSettleMs]: { actions: 'redraw', target: 'settled' } },
+        after: { settle: { actions: 'redraw', target: 'settled' } },
       },
     },
   });
@@ -93,19 +96,28 @@ interface Table {
 
 function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table {
   let byService = new Map<string, readonly Route[]>();
+  /** Null after a Service came or went. */
+  let order: readonly string[] | null = null;
   let shown: readonly Route[] | null = null;
   return {
     redraw(keys) {
       const state = services.state(), from = viewpoint.current();
-      if (keys === null) byService = new Map();
+      const before = byService;
+      if (keys === null) {
+        byService = new Map();
+        order = null;
+      }
       const looked =
         keys ?? list<Service>(state, resources.services).map((one) => keyOf(resources.services, one));
       for (const key of looked) {
-        const routes = routesOf(state, key as ObjectKey, from);
+        const routes = routesOf(state, key as ObjectKey, from), old = before.get(key);
+        if (old === undefined || routes.length === 0) order = null;
+        // Unchanged routes stay the same objects, so that the port can skip them.
         if (routes.length === 0) byService.delete(key);
-        else byService.set(key, routes);
+        else byService.set(key, old !== undefined && sameContent(old, routes) ? old : routes);
       }
-      const all = [...byService.keys()].sort().flatMap((key) => byService.get(key) ?? []);
+      order ??= [...byService.keys()].sort();
+      const all = order.flatMap((key) => byService.get(key) ?? []);
       if (sameContent(all, shown)) return;
       shown = all;
       services.traffic(all);

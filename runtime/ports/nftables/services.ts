@@ -6,7 +6,8 @@ import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
 import { masqueradeMark, shortHash } from '../podnetwork/names.ts';
 import { rangeSet } from './literals.ts';
-import { chain, set, verdictMap } from './table.ts';
+import { memoize } from './memoize.ts';
+import { chain, elementMap, set } from './table.ts';
 import type { TableObject } from './table.ts';
 
 const frontendType = 'ipv4_addr . inet_proto . inet_service';
@@ -14,42 +15,62 @@ const frontendType = 'ipv4_addr . inet_proto . inet_service';
 const markForeign = `ip saddr != @local-pods ct mark set ct mark or ${masqueradeMark}`;
 
 export function serviceObjects(routes: readonly Route[]): readonly TableObject[] {
+  const objects: TableObject[] = [], unserved: string[] = [];
+  const clusterIPs = new Set(routes.map(({ clusterIP }) => clusterIP));
+  const frontends = new Map<string, string>(), nodePorts = new Map<string, string>();
+
+  for (const route of routes) {
+    const rules = rulesOf(route), addresses = rules.external.filter(({ ip }) => !clusterIPs.has(ip));
+    if (route.backends.length === 0) {
+      unserved.push(...addresses.map(({ key }) => key));
+      continue;
+    }
+    objects.push(...rules.objects);
+    frontends.set(rules.internal.key, rules.internal.element);
+    if (route.nodePort > 0) nodePorts.set(rules.nodePort.key, rules.nodePort.element);
+    for (const { key, element } of addresses) if (!frontends.has(key)) frontends.set(key, element);
+  }
+  return [
+    ...objects,
+    elementMap('services', frontendType, [...frontends.values()]),
+    elementMap('node-ports', 'inet_proto . inet_service', [...nodePorts.values()]),
+    set('cluster-ips', 'ipv4_addr', clusterIPs),
+    set('no-endpoints', frontendType, unserved),
+  ];
+}
+
+/** One entry of a verdict map. */
+interface Entry { readonly key: string; readonly element: string }
+
+interface RouteRules {
+  readonly objects: readonly TableObject[];
+  readonly internal: Entry;
+  readonly nodePort: Entry;
+  readonly external: readonly (Entry & { readonly ip: string })[];
+}
+
+const rulesOf = memoize((route: Route): RouteRules => {
   const objects = new Map<string, TableObject>();
   const add = (object: TableObject): string => {
     objects.set(object.name, object);
     return object.name;
   };
-  const clusterIPs = new Set(routes.map(({ clusterIP }) => clusterIP));
-  const frontends = new Map<string, string>(), nodePorts = new Map<string, string>();
-  const unserved: string[] = [];
-
-  for (const route of routes) {
-    const protocol = route.protocol.toLowerCase();
-    const frontend = (ip: string): string => `${ip} . ${protocol} . ${route.port}`;
-    const addresses = (route.externalAddresses ?? []).filter(({ ip }) => !isLoopback(ip) && !clusterIPs.has(ip));
-    if (route.backends.length === 0) {
-      unserved.push(...addresses.map(({ ip }) => frontend(ip)));
-      continue;
-    }
-    const id = shortHash(`${route.name}/${route.protocol}`);
-    const { internal, external } = verdicts(id, route, add);
-    frontends.set(frontend(route.clusterIP), internal);
-    if (route.nodePort > 0) nodePorts.set(`${protocol} . ${route.nodePort}`, external);
-    for (const { ip, sourceRanges } of addresses) {
-      if (frontends.has(frontend(ip))) continue;
-      const allowed = sourceRanges?.length ? [`ip saddr ${rangeSet(sourceRanges)} ${external}`] : [];
-      const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
-      frontends.set(frontend(ip), verdict);
-    }
-  }
-  return [
-    ...objects.values(),
-    verdictMap('services', frontendType, frontends),
-    verdictMap('node-ports', 'inet_proto . inet_service', nodePorts),
-    set('cluster-ips', 'ipv4_addr', clusterIPs),
-    set('no-endpoints', frontendType, unserved),
-  ];
-}
+  const id = shortHash(`${route.name}/${route.protocol}`), protocol = route.protocol.toLowerCase();
+  const entry = (key: string, verdict: string): Entry => ({ key, element: `${key} : ${verdict}` });
+  const frontend = (ip: string): string => `${ip} . ${protocol} . ${route.port}`;
+  const { internal, external } = verdicts(id, route, add);
+  const addresses = (route.externalAddresses ?? []).filter(({ ip }) => !isLoopback(ip)).map(({ ip, sourceRanges }) => {
+    const allowed = sourceRanges?.length ? [`ip saddr ${rangeSet(sourceRanges)} ${external}`] : [];
+    const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
+    return { ip, ...entry(frontend(ip), verdict) };
+  });
+  return {
+    objects: [...objects.values()],
+    internal: entry(frontend(route.clusterIP), internal),
+    nodePort: entry(`${protocol} . ${route.nodePort}`, external),
+    external: addresses,
+  };
+});
 
 /** Adds an object to the table and returns its name. */
 type Add = (object: TableObject) => string;
@@ -72,10 +93,9 @@ function verdicts(id: string, route: Route, add: Add): { readonly internal: stri
 function pick(id: string, route: Route, backends: readonly Backend[], add: Add): readonly string[] {
   if (backends.length === 0) return ['drop'];
   const dnat = `meta l4proto ${route.protocol.toLowerCase()} dnat ip to`;
-  const targets = backends.map(({ ip, port }, index) => `${index} : ${ip} . ${port}`).join(', ');
-  const random = `${dnat} numgen random mod ${backends.length} map { ${targets} }`;
+  const random = randomRules(dnat, backends);
   const seconds = route.affinitySeconds;
-  if (seconds === undefined) return [random];
+  if (seconds === undefined) return random;
 
   const { affinityClientsMax } = podNetworkLimits;
   const declaration = `type ipv4_addr; flags dynamic,timeout; timeout ${seconds}s; size ${affinityClientsMax};`;
@@ -88,6 +108,14 @@ function pick(id: string, route: Route, backends: readonly Backend[], add: Add):
     ...sticky.map(({ name, send }) => `ip saddr @${name} ${send}`),
     ...sticky.map(({ send }, index) => `numgen random mod ${backends.length - index} 0 ${send}`),
     // Reached only when the sets are full.
-    random,
+    ...random,
   ];
+}
+
+function randomRules(dnat: string, backends: readonly Backend[]): readonly string[] {
+  if (backends.length <= podNetworkLimits.endpointRulesMax) {
+    return backends.map(({ ip, port }, index) => `numgen random mod ${backends.length - index} 0 ${dnat} ${ip}:${port}`);
+  }
+  const targets = backends.map(({ ip, port }, index) => `${index} : ${ip} . ${port}`).join(', ');
+  return [`${dnat} numgen random mod ${backends.length} map { ${targets} }`];
 }

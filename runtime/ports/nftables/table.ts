@@ -3,10 +3,12 @@
 // Each update is one transaction that touches only what changed. Sets that the kernel fills, for session affinity,
 // therefore survive both updates and restarts of the peer.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { attempt, run } from '../podnetwork/command.ts';
 
 export interface TableObject {
   readonly kind: 'chain' | 'set' | 'map';
+  /** Unique in the table, whatever the kind. */
   readonly name: string;
   /** Its type, hook and flags. These can't change, so another declaration needs another name. */
   readonly declaration: string;
@@ -30,7 +32,11 @@ export function set(name: string, type: string, elements: Iterable<string>): Tab
 }
 
 export function verdictMap(name: string, type: string, verdicts: ReadonlyMap<string, string>): TableObject {
-  const content = [...verdicts].map(([key, verdict]) => `${key} : ${verdict}`);
+  return elementMap(name, type, [...verdicts].map(([key, verdict]) => `${key} : ${verdict}`));
+}
+
+/** A verdict map from elements of the form `key : verdict`. */
+export function elementMap(name: string, type: string, content: readonly string[]): TableObject {
   return { kind: 'map', name, declaration: `type ${type} : verdict;`, content };
 }
 
@@ -68,22 +74,34 @@ async function listObjects(table: string): Promise<readonly TableObject[]> {
 }
 
 /** Declares before it refers, and drops references before it deletes. */
-function difference(table: string, before: readonly TableObject[], after: readonly TableObject[]): string[] {
+export function difference(table: string, before: readonly TableObject[], after: readonly TableObject[]): string[] {
   const id = ({ kind, name }: TableObject): string => `${kind} ${table} ${name}`;
-  const old = new Map(before.map((object) => [id(object), object]));
-  const wanted = new Set(after.map(id));
-  const added = after.filter((object) => !old.has(id(object)));
-  const changed = after.filter((object) => object.content?.join('\n') !== old.get(id(object))?.content?.join('\n'));
-  const removed = before.filter((object) => !wanted.has(id(object)));
-  const fill = ({ kind, name, content }: TableObject): readonly string[] => {
-    if (content === null || content.length === 0) return [];
-    if (kind === 'chain') return content.map((rule) => `add rule ${table} ${name} ${rule}`);
-    return [`add element ${table} ${name} { ${content.join(', ')} }`];
-  };
-  return [
-    ...added.map((object) => `add ${id(object)} { ${object.declaration} }`),
-    ...[...changed, ...removed].map(id).filter((each) => old.has(each)).map((each) => `flush ${each}`),
-    ...changed.flatMap(fill),
-    ...removed.map((object) => `delete ${id(object)}`),
-  ];
+  // Most objects are the same ones at the same index as last time.
+  const moved = (objects: readonly TableObject[], others: readonly TableObject[]): Map<string, TableObject> =>
+    new Map(objects.filter((object, at) => object !== others[at]).map((object) => [object.name, object]));
+  const old = moved(before, after), declare: string[] = [], clear: string[] = [], fill: string[] = [];
+  for (const object of moved(after, before).values()) {
+    const { kind, name, declaration, content } = object, previous = old.get(name);
+    old.delete(name);
+    if (previous === undefined) declare.push(`add ${id(object)} { ${declaration} }`);
+    if (content === null || sameContent(content, previous?.content)) continue;
+    let added = content;
+    // A new interval may overlap an old one, so sets of intervals are rewritten as a whole.
+    if (previous?.content && kind !== 'chain' && !declaration.includes('interval')) {
+      const removed = without(previous.content, content).map((element) => element.split(' : ')[0]);
+      if (removed.length > 0) clear.push(`delete element ${table} ${name} { ${removed.join(', ')} }`);
+      added = without(content, previous.content);
+    } else if (previous !== undefined) {
+      clear.push(`flush ${id(object)}`);
+    }
+    if (kind === 'chain') for (const rule of added) fill.push(`add rule ${table} ${name} ${rule}`);
+    else if (added.length > 0) fill.push(`add element ${table} ${name} { ${added.join(', ')} }`);
+  }
+  const gone = [...old.values()].map(id);
+  return [...declare, ...clear, ...gone.map((each) => `flush ${each}`), ...fill, ...gone.map((each) => `delete ${each}`)];
+}
+
+function without(elements: readonly string[], others: readonly string[]): readonly string[] {
+  const unwanted = new Set(others);
+  return elements.filter((element) => !unwanted.has(element));
 }

@@ -6,7 +6,8 @@
 
 import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
-import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
+import type { Route } from '../../../cluster/ports/traffic.ts';
+import { memoize } from '../nftables/memoize.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { attempt, run } from '../podnetwork/command.ts';
 
@@ -15,28 +16,28 @@ export type Frontends = ReadonlyMap<string, ReadonlySet<string>>;
 
 export function frontendsOf(routes: readonly Route[], pods: readonly AddressedPod[]): Frontends {
   const frontends = new Map<string, ReadonlySet<string>>();
-  const add = (protocol: string, addresses: readonly string[], backends: readonly Backend[]): void => {
-    const endpoints = new Set(backends.map(({ ip, port }) => `${ip}:${port}`));
-    for (const address of addresses) frontends.set(`${protocol.toLowerCase()} ${address}`, endpoints);
-  };
-  for (const { protocol, clusterIP, port, nodePort, backends, local, externalAddresses = [] } of routes) {
-    const addresses = [clusterIP, ...externalAddresses.map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
-    if (nodePort > 0) addresses.push(`:${nodePort}`);
-    add(protocol, addresses, [...backends, ...local?.backends ?? []]);
-  }
+  for (const route of routes) for (const [key, endpoints] of routeFrontends(route)) frontends.set(key, endpoints);
   for (const { ip, hostPorts } of pods) {
-    for (const { protocol, hostIP, hostPort, containerPort: port } of hostPorts) {
-      add(protocol, [`${hostIP}:${hostPort}`], [{ ip, port }]);
+    for (const { protocol, hostIP, hostPort, containerPort } of hostPorts) {
+      frontends.set(`${protocol.toLowerCase()} ${hostIP}:${hostPort}`, new Set([`${ip}:${containerPort}`]));
     }
   }
   return frontends;
 }
+
+const routeFrontends = memoize(({ protocol, clusterIP, port, nodePort, backends, local, externalAddresses }: Route) => {
+  const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
+  if (nodePort > 0) addresses.push(`:${nodePort}`);
+  const endpoints = new Set([...backends, ...local?.backends ?? []].map((backend) => `${backend.ip}:${backend.port}`));
+  return addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const);
+});
 
 /** The frontends that are new, gone, have lost an endpoint or have gained their first. */
 export function affectedFrontends(before: Frontends, after: Frontends): Frontends {
   const affected = new Map<string, ReadonlySet<string>>();
   for (const key of new Set([...before.keys(), ...after.keys()])) {
     const old = before.get(key), now = after.get(key) ?? new Set<string>();
+    if (old === now) continue;
     const changed = old === undefined || (old.size === 0 && now.size > 0) || [...old].some((each) => !now.has(each));
     if (changed) affected.set(key, now);
   }

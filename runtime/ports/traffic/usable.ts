@@ -1,12 +1,14 @@
 // Removes from routes and host ports whatever this host can't or must not use, so that one bad value neither
 // reaches nft nor holds up other Services.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { contains, isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import type { HostPort, NetworkNode, NetworkPod } from '../../../cluster/ports/pod-network.ts';
 import type { Backend, ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { isEndpoint, isPort, isProtocol } from '../nftables/literals.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
+import { shortHash } from '../podnetwork/names.ts';
 
 export interface Surroundings {
   readonly hostIP: string;
@@ -18,6 +20,10 @@ export interface Surroundings {
   warn(message: string): void;
 }
 
+/** The last result for each route, with a hash of the surroundings for which it holds. */
+const checked = new WeakMap<Route, { readonly context: string; readonly usable: Route | null }>();
+
+/** The result for a route is the same object as long as its content is the same. */
 export function usableRoutes(routes: readonly Route[], around: Surroundings): readonly Route[] {
   const { hostIP, nodes, dockerSubnet, warn } = around;
   const nodeAddresses = new Set([hostIP, ...nodes.map(({ address }) => address)]);
@@ -40,7 +46,8 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     return !nodeAddresses.has(ip) || !isReserved(around, route.protocol, route.port, `Service ${route.name}`);
   }
 
-  return routes.filter(isWellFormed).map((route) => {
+  function usablePart(route: Route): Route | null {
+    if (!isWellFormed(route)) return null;
     const { local, externalAddresses = [], protocol, nodePort, name } = route;
     return {
       ...route,
@@ -49,7 +56,16 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
       externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
       ...local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } },
     };
-  });
+  }
+
+  const context = shortHash(JSON.stringify([hostIP, nodes, dockerSubnet, around.reservedPorts]));
+  return routes.map((route) => {
+    const known = checked.get(route);
+    if (known?.context === context) return known.usable;
+    const fresh = usablePart(route), usable = known && sameContent(known.usable, fresh) ? known.usable : fresh;
+    checked.set(route, { context, usable });
+    return usable;
+  }).filter((route) => route !== null);
 }
 
 function isWellFormed({ clusterIP, protocol, port, nodePort, affinitySeconds = 1 }: Route): boolean {
