@@ -1,5 +1,6 @@
 // The workloads of the comparison, in the order in which they run.
 
+import { endpoints } from './endpoints.ts';
 import { podStart } from './pod-start.ts';
 import { requests } from './requests.ts';
 import { scheduling } from './scheduling.ts';
@@ -9,6 +10,7 @@ const constrained = ['anti-affinity', 'affinity', 'spread'] as const;
 
 export const workloads: Readonly<Record<string, Workload>> = {
   'start': podStart,
+  'endpoints': endpoints,
   'requests': requests,
   'nodes-500': scheduling(500, ['plain'], 3),
   // One round of these takes Kubernetes several minutes.

@@ -105,7 +105,7 @@ export function createGenerator(seed, nodeNames, namespaces) {
       });
     },
     pod: (name) => withoutUndefined({
-      apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace: namespace(), labels: labelsFrom(podLabels, 90) },
+      apiVersion: 'v1', kind: 'Pod', metadata: { name, uid: name, namespace: namespace(), labels: labelsFrom(podLabels, 90) },
       spec: {
         containers: some((_, n) => container(`main-${n}`, n === 0 ? 25 : 0)),
         initContainers: maybe(20, () => some(initContainer)),
