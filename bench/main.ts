@@ -5,6 +5,7 @@
 import { benchApi } from './api.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
+import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
 import { benchKubernetes } from './kubernetes/compare.ts';
 import { benchLab } from './lab.ts';
@@ -36,6 +37,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
+  growth: benchGrowth,
   outages: benchOutages,
   restore: benchRestore,
   mishaps: benchMishaps,

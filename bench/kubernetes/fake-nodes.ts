@@ -13,7 +13,8 @@ const capacity = { cpu: '32', memory: '256Gi', pods: '110' };
 /** Both sides give a node 50 s. A kubelet renews every 10 s; this is as light a load as is safe. */
 const renewMs = 35_000;
 
-export async function withFakeNodes<T>(api: Api, count: number, work: () => Promise<T>): Promise<T> {
+/** `keep` leaves the nodes in a cluster that is about to be thrown away. */
+export async function withFakeNodes<T>(api: Api, count: number, work: () => Promise<T>, { keep = false } = {}): Promise<T> {
   const renewedMs = new Map<string, number>(), stop = new AbortController();
   async function keepReady(): Promise<void> {
     while (await sleep(1_000, true, { signal: stop.signal }).catch(() => false)) {
@@ -30,7 +31,7 @@ export async function withFakeNodes<T>(api: Api, count: number, work: () => Prom
     stop.abort();
     await renewing;
     const paths = [...renewedMs.keys()].flatMap((name) => [`${leases}/${name}`, `${nodes}/${name}`]);
-    await inParallel(paths.length, clients, (n) => api.call('DELETE', paths[n] as string));
+    if (!keep) await inParallel(paths.length, clients, (n) => api.call('DELETE', paths[n] as string));
   }
 }
 

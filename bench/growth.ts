@@ -1,0 +1,80 @@
+// `npm run bench growth`: how time and memory grow from 10,000 to 100,000 pods that are created, bound and listed.
+// One peer does all the work. The cluster grows with the pods, and each application spreads over the zones.
+// `SHOAL_BENCH_PODS` sets the larger size.
+
+import { startCluster } from '../test/e2e/cluster.ts';
+import type { TestPeer } from '../test/e2e/cluster.ts';
+import { count, printTable, ratio, sizeFrom } from './figures.ts';
+import { openApi } from './kubernetes/api.ts';
+import type { Api } from './kubernetes/api.ts';
+import { withFakeNodes, zoneLabel } from './kubernetes/fake-nodes.ts';
+import { inParallel } from './kubernetes/workload.ts';
+import { cpuMs, residentBytes } from './process.ts';
+
+type Figures = Map<string, number>;
+
+const path = '/api/v1/namespaces/default/pods';
+const podsPerNode = 50, applications = 50, clients = 256, pageSize = 500;
+
+export async function benchGrowth(): Promise<void> {
+  const most = sizeFrom('SHOAL_BENCH_PODS', 100_000), tenth = Math.ceil(most / 10);
+  const small = await inNewCluster(tenth), large = await inNewCluster(most);
+  const rows = [...small].map(([name, before]) => {
+    const after = large.get(name) ?? 0;
+    return [name, count(before), count(after), ratio(after, before)];
+  });
+  printTable('Ten times the pods on ten times the nodes', ['pods', count(tenth), count(most), 'growth'], rows);
+}
+
+async function inNewCluster(pods: number): Promise<Figures> {
+  const cluster = await startCluster({ peers: 1, runtime: 'process' }), peer = cluster.peer(1);
+  try {
+    const api = await openApi(peer.kubeconfig);
+    return await withFakeNodes(api, Math.ceil(pods / podsPerNode), () => measure(api, peer, pods), { keep: true })
+      .finally(api.close);
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function measure(api: Api, peer: TestPeer, pods: number): Promise<Figures> {
+  const figures: Figures = new Map();
+  const cpu = (): number => cpuMs(peer.pid()) ?? 0, megabytes = (): number => (residentBytes(peer.pid()) ?? 0) / 2 ** 20;
+  const emptyMegabytes = megabytes();
+  for (const [name, work] of [['create and bind', createAndBind], ['list', listAll]] as const) {
+    const startMs = performance.now(), startCpuMs = cpu();
+    await work(api, pods);
+    figures.set(`${name}, ms`, performance.now() - startMs).set(`${name}, CPU ms`, cpu() - startCpuMs);
+  }
+  return figures.set('added resident MB', megabytes() - emptyMegabytes);
+}
+
+async function createAndBind(api: Api, pods: number): Promise<void> {
+  let bound = 0;
+  const { done } = await api.watch(`${path}?fieldSelector=spec.nodeName!%3D`,
+    (event) => event.startsWith('{"type":"ADDED"') && ++bound === pods);
+  await Promise.all([done, inParallel(pods, clients, (n) => api.call('POST', path, podOf(n)))]);
+}
+
+function podOf(n: number): object {
+  const labels = { app: `app-${n % applications}` }, requests = { cpu: '100m', memory: '128Mi' };
+  const spec = {
+    containers: [{ name: 'main', image: 'shoal.dev/none:1', resources: { requests } }],
+    topologySpreadConstraints: [
+      { topologyKey: zoneLabel, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule', labelSelector: { matchLabels: labels } },
+    ],
+  };
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `pod-${n}`, labels }, spec };
+}
+
+/** In pages, as kubectl does. */
+async function listAll(api: Api, pods: number): Promise<void> {
+  let listed = 0, token = '';
+  do {
+    const reply = await api.call('GET', `${path}?limit=${pageSize}&continue=${encodeURIComponent(token)}`);
+    const page = JSON.parse(reply.toString()) as { items: unknown[]; metadata: { continue?: string } };
+    listed += page.items.length;
+    token = page.metadata.continue ?? '';
+  } while (token !== '');
+  if (listed !== pods) throw new Error(`listed ${listed} of ${pods} pods`);
+}
