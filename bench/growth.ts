@@ -2,7 +2,7 @@
 // One peer does all the work. The cluster grows with the pods, and each application spreads over the zones.
 // `SHOAL_BENCH_PODS` sets the larger size.
 
-import { startCluster } from '../test/e2e/cluster.ts';
+import { startCluster, until } from '../test/e2e/cluster.ts';
 import type { TestPeer } from '../test/e2e/cluster.ts';
 import { count, printTable, ratio, sizeFrom } from './figures.ts';
 import { openApi } from './kubernetes/api.ts';
@@ -14,7 +14,7 @@ import { cpuMs, residentBytes } from './process.ts';
 type Figures = Map<string, number>;
 
 const path = '/api/v1/namespaces/default/pods';
-const podsPerNode = 50, applications = 50, clients = 256, pageSize = 500;
+const podsPerNode = 50, applications = 50, clients = 128, pageSize = 500, bindTimeoutMs = 300_000;
 
 export async function benchGrowth(): Promise<void> {
   const most = sizeFrom('SHOAL_BENCH_PODS', 100_000), tenth = Math.ceil(most / 10);
@@ -50,10 +50,9 @@ async function measure(api: Api, peer: TestPeer, pods: number): Promise<Figures>
 }
 
 async function createAndBind(api: Api, pods: number): Promise<void> {
-  let bound = 0;
-  const { done } = await api.watch(`${path}?fieldSelector=spec.nodeName!%3D`,
-    (event) => event.startsWith('{"type":"ADDED"') && ++bound === pods);
-  await Promise.all([done, inParallel(pods, clients, (n) => api.call('POST', path, podOf(n)))]);
+  await inParallel(pods, clients, (n) => api.call('POST', path, podOf(n)));
+  const unbound = async (): Promise<number> => (await pageOf(api, 'fieldSelector=spec.nodeName%3D&limit=1')).items.length;
+  await until('all pods bound', async () => await unbound() === 0, bindTimeoutMs);
 }
 
 function podOf(n: number): object {
@@ -71,10 +70,15 @@ function podOf(n: number): object {
 async function listAll(api: Api, pods: number): Promise<void> {
   let listed = 0, token = '';
   do {
-    const reply = await api.call('GET', `${path}?limit=${pageSize}&continue=${encodeURIComponent(token)}`);
-    const page = JSON.parse(reply.toString()) as { items: unknown[]; metadata: { continue?: string } };
+    const page = await pageOf(api, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
     listed += page.items.length;
     token = page.metadata.continue ?? '';
   } while (token !== '');
   if (listed !== pods) throw new Error(`listed ${listed} of ${pods} pods`);
+}
+
+interface Page { readonly items: readonly unknown[]; readonly metadata: { readonly continue?: string } }
+
+async function pageOf(api: Api, query: string): Promise<Page> {
+  return JSON.parse((await api.call('GET', `${path}?${query}`)).toString()) as Page;
 }
