@@ -88,6 +88,8 @@ function amountsOf(container: Pick<Container, 'resources'>, longRunning: boolean
 }
 
 function combine(a: Amounts, b: Amounts, merge: (a: number, b: number) => number): Amounts {
+  if (a === nothing) return b;
+  if (b === nothing) return a;
   const others = new Map(a.others);
   for (const [name, milli] of b.others) others.set(name, merge(others.get(name) ?? 0, milli));
   return {

@@ -67,20 +67,18 @@ export function searchCached(
 
 /** Writes the feasible nodes of the sample and their cached scores to the cache's shortlist. Returns how many. */
 function collect(
-  { ordered, versions }: ClusterView, { start, stride, enough }: Sample, ratings: Ratings,
+  { ordered, versions }: ClusterView, { order, enough }: Sample, ratings: Ratings,
   rate: (node: NodeView) => number, checks: readonly NodeCheck[], { positions, totals }: Cache,
 ): number {
   const bounds = checks.flatMap((check) => check.bounds ?? []);
   const others = checks.filter((check) => check.bounds === undefined);
-  const count = ordered.length, { versions: rated, totals: known } = ratings;
-  let found = 0, next = start;
-  // Each bound narrows a whole batch in a loop of its own, which is several times faster than a loop over bounds.
-  for (let left = count; left > 0 && found < enough; left -= enough) {
-    let end = found + Math.min(left, enough);
-    for (let at = found; at < end; at++) {
-      positions[at] = next;
-      next += next + stride < count ? stride : stride - count;
-    }
+  const { versions: rated, totals: known } = ratings;
+  let found = 0;
+  // Each bound narrows a whole batch in a tight loop of its own.
+  for (let visited = 0; visited < order.length && found < enough; visited += enough) {
+    const batch = order.subarray(visited, visited + enough);
+    positions.set(batch, found);
+    let end = found + batch.length;
     for (const bound of bounds) end = narrow(positions, found, end, bound);
     for (let at = found; at < end && found < enough; at++) {
       const position = positions[at] as number, version = versions[position] as number;
@@ -106,7 +104,9 @@ function narrow(positions: Int32Array, start: number, end: number, { pods, min, 
   let kept = start;
   for (let at = start; at < end; at++) {
     const position = positions[at] as number, domain = domains[position] as number, count = counts[domain] as number;
-    if (count >= min && count <= max && domain >= firstDomain) positions[kept++] = position;
+    // A branch here would often be mispredicted.
+    positions[kept] = position;
+    kept += +(count >= min) & +(count <= max) & +(domain >= firstDomain);
   }
   return kept;
 }

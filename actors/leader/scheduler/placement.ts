@@ -66,12 +66,12 @@ function searchNodes(
   nodes: readonly NodeView[], promised: ReadonlyMap<string, NodeView>,
 ): Placement {
   const objections: Objections = { reasons: [], filters: [] };
-  const { start, stride, enough } = sampleOf(nodes.length, view, profile);
-  let at = start;
-  for (let left = nodes.length; left > 0;) {
+  const { order, enough } = sampleOf(nodes.length, view, profile);
+  for (let at = 0; at < nodes.length;) {
     let feasible: NodeView[] = [];
-    for (; left > 0 && feasible.length < enough; left--, at = (at + stride) % nodes.length) {
-      const node = nodes[at] as NodeView, counted = promised.size === 0 ? node : promised.get(node.name) ?? node;
+    for (; at < nodes.length && feasible.length < enough; at++) {
+      const node = nodes[order[at] as number] as NodeView;
+      const counted = promised.size === 0 ? node : promised.get(node.name) ?? node;
       if (isFeasible(checks, counted, objections)) feasible.push(node);
     }
     if (feasible.length === 0) break;

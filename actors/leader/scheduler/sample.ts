@@ -6,18 +6,29 @@ import type { Profile } from './profile.ts';
 import type { ClusterView } from './view.ts';
 
 export interface Sample {
-  readonly start: number;
-  readonly stride: number;
+  /** The index of every node, once. Read-only. */
+  readonly order: Int32Array;
   /** Stop after this many feasible nodes. */
   readonly enough: number;
 }
 
 export function sampleOf(nodes: number, view: ClusterView, profile: Profile): Sample {
   const enough = profile.nodesToScore(nodes);
-  if (enough >= nodes) return { start: 0, stride: 1, enough: nodes };
+  if (enough >= nodes) return { order: orderOf(nodes, 0, 1), enough: nodes };
   // A search that may stop early strides through the nodes, because neighbours by name tend to share a zone.
   const batch = Math.floor(view.podsCounted / schedulerLimits.podsPerSample);
-  return { start: hash32(batch) % nodes, stride: strideFor(nodes), enough };
+  return { order: orderOf(nodes, hash32(batch) % nodes, strideFor(nodes)), enough };
+}
+
+/** Consecutive pods share an order. */
+let last = { stride: 1, order: new Int32Array(0) };
+
+function orderOf(nodes: number, start: number, stride: number): Int32Array {
+  if (last.order.length === nodes && last.order[0] === start && last.stride === stride) return last.order;
+  const order = new Int32Array(nodes);
+  for (let at = 0, next = start; at < nodes; at++, next = (next + stride) % nodes) order[at] = next;
+  last = { stride, order };
+  return order;
 }
 
 /** Coprime to the count, so that every node is visited, and near the golden ratio, so that visits spread evenly. */

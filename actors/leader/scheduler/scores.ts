@@ -68,7 +68,8 @@ const spread: Score = {
 
 /** The node with the most gets 0, one with none 100. */
 function fewest(counts: readonly number[]): readonly number[] {
-  const most = counts.reduce((a, b) => Math.max(a, b), 0);
+  let most = 0;
+  for (const count of counts) if (count > most) most = count;
   return counts.map((n) => (most === 0 ? 100 : Math.floor(((most - n) * 100) / most)));
 }
 

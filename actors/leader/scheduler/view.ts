@@ -19,7 +19,7 @@ import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { runtimeOf } from '../../agents/pod/runtime-fit.ts';
 import { isForScheduler } from './bind.ts';
-import { anyAddress, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
+import { anyAddress, isResized, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
 import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';
 import { sameLabels } from './plugin.ts';
@@ -290,7 +290,7 @@ function seePod(view: ClusterView, key: ObjectKey, pod: Pod): void {
     view.podsCounted += 1;
     return;
   }
-  const counted = known?.uid === pod.metadata.uid && known.node === node && !known.assumed;
+  const counted = known?.uid === pod.metadata.uid && known.node === node && !known.assumed && !isResized(known.pod, pod);
   if (counted && sameLabels(known.pod, pod) && known.group.terminating === isTerminating(pod)) known.pod = pod;
   else addPod(view, key, pod, node, false);
 }
