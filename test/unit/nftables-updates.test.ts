@@ -43,6 +43,11 @@ test('Services come and go element by element', () => {
   ]);
 });
 
+test('a Service that loses its last endpoint leaves the map', () => {
+  assert.equal(commandsFor(three.with(1, route(2))),
+    ['delete element t services { 10.96.0.2 . tcp . 80 }', 'flush chain t svc', 'delete chain t svc']);
+});
+
 test('a new node adds its address, and no Service is rendered again', () => {
   const nodes = [{ name: 'b', address: '10.0.0.2', subnet: null }];
   assert.equal(commandsFor(three, nodes), ['add element t nodes { 10.0.0.2 }']);

@@ -1,6 +1,7 @@
 // The nftables rules for Services: maps from address and port to a chain that picks an endpoint.
 // The routes must have passed `usableRoutes`.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
@@ -14,24 +15,33 @@ const frontendType = 'ipv4_addr . inet_proto . inet_service';
 /** Replies to a local pod pass through this node anyway. For any other client, source NAT makes sure of it. */
 const markForeign = `ip saddr != @local-pods ct mark set ct mark or ${masqueradeMark}`;
 
-export function serviceObjects(routes: readonly Route[]): readonly TableObject[] {
-  const objects: TableObject[] = [], unserved: string[] = [];
-  const clusterIPs = new Set(routes.map(({ clusterIP }) => clusterIP));
-  const frontends = new Map<string, string>(), nodePorts = new Map<string, string>();
+/** Most updates change only endpoints, which leaves the maps as they were. */
+let last: { readonly rules: readonly RouteRules[]; readonly maps: readonly TableObject[] } | undefined;
 
-  for (const route of routes) {
-    const rules = rulesOf(route), addresses = rules.external.filter(({ ip }) => !clusterIPs.has(ip));
-    if (route.backends.length === 0) {
+export function serviceObjects(routes: readonly Route[]): readonly TableObject[] {
+  const rules = routes.map(rulesOf), before = last?.rules;
+  const sameFrontends = before?.length === rules.length
+    && rules.every((each, at) => each === before[at] || sameContent(each.frontends, before[at]?.frontends));
+  last = { rules, maps: last !== undefined && sameFrontends ? last.maps : mapsOf(rules.map((each) => each.frontends)) };
+  const objects: TableObject[] = [];
+  for (const each of rules) for (const object of each.objects) objects.push(object);
+  return objects.concat(last.maps);
+}
+
+function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
+  const clusterIPs = new Set(all.map(({ clusterIP }) => clusterIP)), unserved: string[] = [];
+  const frontends = new Map<string, string>(), nodePorts = new Map<string, string>();
+  for (const { isServed, internal, nodePort, external } of all) {
+    const addresses = external.filter(({ ip }) => !clusterIPs.has(ip));
+    if (!isServed) {
       unserved.push(...addresses.map(({ key }) => key));
       continue;
     }
-    objects.push(...rules.objects);
-    frontends.set(rules.internal.key, rules.internal.element);
-    if (route.nodePort > 0) nodePorts.set(rules.nodePort.key, rules.nodePort.element);
+    frontends.set(internal.key, internal.element);
+    if (nodePort !== null) nodePorts.set(nodePort.key, nodePort.element);
     for (const { key, element } of addresses) if (!frontends.has(key)) frontends.set(key, element);
   }
   return [
-    ...objects,
     elementMap('services', frontendType, [...frontends.values()]),
     elementMap('node-ports', 'inet_proto . inet_service', [...nodePorts.values()]),
     set('cluster-ips', 'ipv4_addr', clusterIPs),
@@ -42,10 +52,14 @@ export function serviceObjects(routes: readonly Route[]): readonly TableObject[]
 /** One entry of a verdict map. */
 interface Entry { readonly key: string; readonly element: string }
 
-interface RouteRules {
-  readonly objects: readonly TableObject[];
+interface RouteRules { readonly objects: readonly TableObject[]; readonly frontends: Frontends }
+
+/** What one route adds to the maps. */
+interface Frontends {
+  readonly clusterIP: string;
+  readonly isServed: boolean;
   readonly internal: Entry;
-  readonly nodePort: Entry;
+  readonly nodePort: Entry | null;
   readonly external: readonly (Entry & { readonly ip: string })[];
 }
 
@@ -64,12 +78,14 @@ const rulesOf = memoize((route: Route): RouteRules => {
     const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
     return { ip, ...entry(frontend(ip), verdict) };
   });
-  return {
-    objects: [...objects.values()],
+  const frontends = {
+    clusterIP: route.clusterIP,
+    isServed: route.backends.length > 0,
     internal: entry(frontend(route.clusterIP), internal),
-    nodePort: entry(`${protocol} . ${route.nodePort}`, external),
+    nodePort: route.nodePort > 0 ? entry(`${protocol} . ${route.nodePort}`, external) : null,
     external: addresses,
   };
+  return { frontends, objects: frontends.isServed ? [...objects.values()] : [] };
 });
 
 /** Adds an object to the table and returns its name. */
