@@ -5,6 +5,7 @@
 import { benchApi } from './api.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
+import { benchFencing } from './fencing.ts';
 import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
 import { benchKubernetes } from './kubernetes/compare.ts';
@@ -40,6 +41,7 @@ const long: typeof benchmarks = {
   growth: benchGrowth,
   outages: benchOutages,
   restore: benchRestore,
+  fencing: benchFencing,
   mishaps: benchMishaps,
   scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
 };

@@ -48,6 +48,7 @@ import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createEvictionController } from './node/eviction.ts';
+import { createFencingController } from './node/fencing.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
@@ -120,6 +121,7 @@ export function createLeaderActors(services: PeerServices, term: Term): LeaderAc
   const scheduler = createScheduler(services, term);
   const stateful = [
     createEvictionController(services),
+    createFencingController(services),
     createRebalancer(services, scheduler.predict),
     createAutoscalerController(services),
   ];

@@ -15,6 +15,7 @@ import type { Cluster } from '../runner/cluster.ts';
 import { budgetsOf } from '../runner/measure.ts';
 import type { ApplicationResult } from '../runner/result.ts';
 import type { Failure, Obstacle, Outcome } from './report.ts';
+import { fenceAnnotation, fenceLeaseKey } from '../../cluster/objects/fencing.ts';
 
 interface Case {
   readonly cluster: Cluster;
@@ -59,9 +60,15 @@ const survivors = ({ cluster, failure }: Case): SelectableNode[] => cluster.spec
 const leftBehind = ({ cluster, workload, failure }: Case): Pod[] =>
   onFailedNodes(podsOf(cluster.state(), workload), failure);
 
-function exposure({ pods, failure }: Case): string {
+const hasLease = (cluster: Cluster, { metadata }: Pod): boolean =>
+  get(cluster.state(), fenceLeaseKey(metadata.uid)) !== null;
+
+function exposure({ cluster, pods, failure }: Case): string {
   const hit = onFailedNodes(pods, failure);
   const where = [...new Set(hit.map(({ spec }) => spec.nodeName))].sort().join(', ');
+  if (hit.length < pods.length && cluster.leader() === undefined && pods.some((pod) => hasLease(cluster, pod))) {
+    return 'its fenced pods stop when their leases expire';
+  }
   if (hit.length === 0) return 'its pods are displaced by others';
   if (pods.length === 1) return `its only replica is on ${where}`;
   if (hit.length === pods.length) return `${pods.length === 2 ? 'both' : `all ${pods.length}`} replicas are on ${where}`;
@@ -121,7 +128,8 @@ function notEvicted(subject: Case): Finding {
   const [pod] = subject.failure.kind === 'drain' ? [] : leftBehind(subject);
   if (pod === undefined) return null;
   if (subject.workload.kind === 'StatefulSet') {
-    return ['identity', `${pod.metadata.name} is not replaced until its node returns or is removed with \`shoal leave\``];
+    return ['identity', `${pod.metadata.name} is not replaced until its node returns or is removed with \`shoal leave\``
+      + `; ${fenceAnnotation} in its pod template would let it move by itself`];
   }
   return isActive(pod) ? ['other', 'its pods are not evicted: they tolerate the outage, or most nodes are down'] : null;
 }

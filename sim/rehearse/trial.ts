@@ -1,8 +1,8 @@
 // One trial: restores the snapshot, injects one permanent failure, and watches until nothing more happens.
 
-import { controllerOf } from '../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../cluster/objects/objects.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
-import { podsOnNode } from '../../cluster/state/query.ts';
+import { get, list, podsOnNode } from '../../cluster/state/query.ts';
 import { timingsOf } from '../../cluster/state/timings.ts';
 import { nullIfMissing } from '../../sdk/client.ts';
 import { applicationId, countReplicas, isAvailable, listApplications, podsOf } from '../runner/applications.ts';
@@ -17,6 +17,8 @@ import { diagnose } from './diagnosis.ts';
 import type { Failure, Trial } from './report.ts';
 import { withRestored } from './restore.ts';
 import type { Snapshot } from './snapshot.ts';
+import { failoverWaitMs, fenceLeaseKey, leaseSecondsOf } from '../../cluster/objects/fencing.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
 
 export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
   const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
@@ -54,7 +56,7 @@ export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
     createInjector(cluster)(failure.kind === 'drain' ? 'drain' : 'kill', failure.nodes);
     await settle(cluster, {
       isDone: () => cluster.leader() !== undefined && !isDraining() && isRecovered(),
-      pendingUntilMs: () => startMs + evictionDelayMs(cluster, failure),
+      pendingUntilMs: () => startMs + Math.max(evictionDelayMs(cluster, failure), fencingDelayMs(cluster, failure)),
     });
 
     const { applications, quorumOutages } = measured();
@@ -93,4 +95,14 @@ function evictionDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
     .flatMap(({ spec }) => spec.tolerations ?? [])
     .reduce((most, toleration) => Math.max(most, toleration.tolerationSeconds ?? 0), tolerationSeconds);
   return (nodeGraceSeconds + longest + evictionIntervalSeconds * (nodes.length - 1)) * 1000;
+}
+
+/** The time until fenced pods have left the dead nodes. Without a quorum, those on all other nodes stop too. */
+function fencingDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
+  if (kind === 'drain') return 0;
+  const state = cluster.state();
+  const affected = cluster.leader() === undefined
+    ? list<Pod>(state, resources.pods) : nodes.flatMap((node) => podsOnNode(state, node));
+  return affected.filter(({ metadata }) => get(state, fenceLeaseKey(metadata.uid)) !== null)
+    .reduce((most, pod) => Math.max(most, failoverWaitMs(leaseSecondsOf(pod) ?? 0)), 0);
 }

@@ -1,6 +1,8 @@
 // A user of StatefulSets: scales and updates them, deletes their pods and claims, and recreates the sets.
 // One set has provisioned claims, one competes for too few static volumes, and one has no storage and can move.
+// A set opts into fenced failover once it gets version 3.
 
+import { fenceAnnotation } from '../../cluster/objects/fencing.ts';
 import { attempting } from './client.ts';
 import type { Call, UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
@@ -20,14 +22,15 @@ export function startDatabase(client: UserClient, options: UserOptions): void {
     ({ whenDeleted: pick(random, ['Retain', 'Delete']), whenScaled: pick(random, ['Retain', 'Delete']) });
 
   function template(name: SetName): object {
+    const version = random.between(1, 3);
     const container = {
-      name: 'db', image: `shoal/db:${random.between(1, 3)}`, env: [{ name: 'SIM_IGNORE_TERM', value: '1' }],
+      name: 'db', image: `shoal/db:${version}`, env: [{ name: 'SIM_IGNORE_TERM', value: '1' }],
       volumeMounts: storageClasses[name] === null ? [] : [{ name: 'data', mountPath: '/data' }],
     };
     // A short toleration gets pods evicted while they still run behind a partition.
     const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 }];
     return {
-      metadata: { labels: { database: name } },
+      metadata: { labels: { database: name }, ...version === 3 ? { annotations: { [fenceAnnotation]: '10' } } : {} },
       spec: { terminationGracePeriodSeconds: 2, tolerations, containers: [container] },
     };
   }

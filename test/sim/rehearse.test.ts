@@ -70,6 +70,19 @@ test('each obstacle to recovery is named, and a long toleration is waited out', 
   assert.is(failuresOf(snapshot, true).length, 3 + 3 + 3);
 });
 
+test('a fenced pod moves after its lease, and stops when the quorum is lost', async () => {
+  const queue = workload('queue', 1, {}, { kind: 'StatefulSet' });
+  queue.spec.template.metadata.annotations = { 'shoal.dev/fenced-failover-seconds': '90' };
+  const snapshot = await snapshotOf([queue]);
+  const home = /"nodeName":"(.*?)"/.exec(JSON.stringify(snapshot))[1];
+  const outcomeOf = async (kind, nodes) => Object.values((await runTrial(snapshot, { kind, title: '', nodes })).outcomes)[0];
+  const { downSeconds } = await outcomeOf('node', [home]);
+  assert.ok(downSeconds > 110 && downSeconds < 130, `${downSeconds}`);
+  const stopped = await outcomeOf('pair', snapshot.nodes.map(({ name }) => name).filter((name) => name !== home));
+  assert.is(stopped.downSeconds, null);
+  assert.match(stopped.why, 'its fenced pods stop when their leases expire');
+});
+
 test('a snapshot keeps every pod on its node, and holds no environment values', async () => {
   const container = { env: [{ name: 'PASSWORD', value: 'hunter2' }] };
   const snapshot = await snapshotOf([

@@ -16,6 +16,8 @@ import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { readyStatus } from './lifecycle.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/fencing.ts';
+import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 
 const endedKey = 'pods/ended';
 
@@ -55,6 +57,10 @@ export function collectPod(state: State, key: string, context: ReconcileContext)
   if (!isPlaced(pod)) return isTerminating(pod) ? remove(pod) : nothing;
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
   if (node !== null && !(isTerminating(pod) && isOutOfService(node))) return nothing;
+  // A fenced pod is deleted when its lease expires, in case its node was removed while it still ran.
+  if (node === null && get(state, fenceLeaseKey(pod.metadata.uid)) !== null) {
+    return { steps: [], requeueAfterMs: fencingLimits.collectionRetryMs };
+  }
   return isEnded(pod) ? remove(pod) : { steps: [{ ops: orphanOps(pod, context) }] };
 }
 

@@ -1,0 +1,115 @@
+// The leader's side of fenced failover: deletes a pod once its node is down and its lease has certainly expired,
+// so that its StatefulSet replaces it. docs/fencing.md has the safety argument.
+//
+// Time stamps are never read. Each leader measures, on its own monotonic clock, how long a Lease stays unchanged.
+
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { disrupted, isReadyNode } from '../../../cluster/objects/conditions.ts';
+import {
+  alwaysFencedAnnotation, failoverWaitMs, fencedPodAnnotation, fenceLeaseKey, fenceLeaseNamespace, leaseSecondsOf,
+  newFenceLease,
+} from '../../../cluster/objects/fencing.ts';
+import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { createOp, deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
+import type { KubeObject, Lease, Node, Pod } from '../../../cluster/objects/types.ts';
+import { mobilityOf } from '../../../cluster/state/mobility.ts';
+import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Change } from '../../../cluster/state/types.ts';
+import type { PeerServices } from '../../services.ts';
+import { nothing } from '../controllers/controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controllers/controller.ts';
+import { warningOf } from '../controllers/steps.ts';
+
+export function createFencingController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
+  /** By Lease key: its latest version, and when this leader first saw that. */
+  const observed = new Map<string, { readonly version: string; readonly sinceMs: number }>();
+
+  function unchangedMs(key: string, { metadata: { resourceVersion: version } }: Lease): number {
+    const last = observed.get(key);
+    if (last?.version === version) return services.nowMs() - last.sinceMs;
+    observed.set(key, { version, sinceMs: services.nowMs() });
+    return 0;
+  }
+
+  function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+    if (splitKey(key as ObjectKey).resource === resources.pods) return leaseForStrandedPod(state, key, context);
+    const lease = get<Lease>(state, key as ObjectKey);
+    if (lease === null) {
+      observed.delete(key);
+      return nothing;
+    }
+    const pod = podOf(state, lease);
+    const seconds = pod === null || isEnded(pod) ? null : leaseSecondsOf(pod);
+    if (pod === null || seconds === null) return { steps: [{ ops: [deleteOp(resources.leases, lease)] }] };
+    const leftMs = failoverWaitMs(Math.max(seconds, lease.spec?.leaseDurationSeconds ?? 0)) - unchangedMs(key, lease);
+    const node = nodeOf(state, pod);
+    // The scheduler could put the replacement right back on a node that still counts as ready.
+    if (node !== null && isReadyNode(node)) return nothing;
+    return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [failOver(pod, lease, context)] };
+  }
+
+  return { name: 'fencing', component: 'fencing-controller', keysOf, allKeys, reconcile };
+}
+
+const isFenceLease = ({ metadata }: KubeObject): boolean =>
+  metadata.namespace === fenceLeaseNamespace && metadata.annotations?.[fencedPodAnnotation] !== undefined;
+
+const nodeOf = (state: State, pod: Pod): Node | null =>
+  get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
+
+const keysOfPod = (pod: Pod): readonly string[] =>
+  leaseSecondsOf(pod) === null ? [] : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
+
+function* allKeys(state: State): Iterable<string> {
+  yield* list(state, resources.leases, fenceLeaseNamespace).filter(isFenceLease).map((lease) => keyOf(resources.leases, lease));
+  for (const node of list<Node>(state, resources.nodes)) {
+    if (!isReadyNode(node)) yield* podsOnNode(state, node.metadata.name).flatMap(keysOfPod);
+  }
+}
+
+function keysOf(state: State, { type, key, object }: Change): readonly string[] {
+  const { resource, name } = splitKey(key);
+  if (resource === resources.leases) return isFenceLease(object) ? [key] : [];
+  if (resource === resources.pods) return keysOfPod(object as Pod);
+  const isDown = resource === resources.nodes && (type === 'DELETED' || !isReadyNode(object));
+  return isDown ? podsOnNode(state, name).flatMap(keysOfPod) : [];
+}
+
+/** A node may fail before its first renewal. The leader then creates the Lease, which expires like any other. */
+function leaseForStrandedPod(state: State, key: string, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+  const pod = get<Pod>(state, key as ObjectKey);
+  if (pod?.metadata.annotations?.[alwaysFencedAnnotation] === undefined) return nothing;
+  if (leaseSecondsOf(pod) === null || isEnded(pod) || mobilityOf(state, pod) !== 'movable') return nothing;
+  const node = nodeOf(state, pod);
+  if (node === null || isReadyNode(node) || owningPeer(node) === null) return nothing;
+  if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return nothing;
+  return { steps: [{ ops: [createOp(resources.leases, newFenceLease(pod, { uid: newUid(), nowWallMs }))] }] };
+}
+
+function podOf(state: State, lease: Lease): Pod | null {
+  const [namespace = '', name = ''] = lease.metadata.annotations?.[fencedPodAnnotation]?.split('/') ?? [];
+  const pod = get<Pod>(state, objectKey(resources.pods, namespace, name));
+  return pod !== null && fenceLeaseKey(pod.metadata.uid) === keyOf(resources.leases, lease) ? pod : null;
+}
+
+/** One command, so a renewal that commits first makes all of it fail. A pod with finalizers stays, as Failed. */
+function failOver(pod: Pod, lease: Lease, { nowWallMs }: ReconcileContext): Step {
+  const reason = 'FencedFailover', message = `The pod has stopped: its lease on node ${pod.spec.nodeName} expired`;
+  const { generation = 1, deletionTimestamp = rfc3339(nowWallMs) } = pod.metadata;
+  const failed: Pod = {
+    ...pod,
+    metadata: {
+      ...pod.metadata, deletionTimestamp, deletionGracePeriodSeconds: 0,
+      generation: isTerminating(pod) ? generation : generation + 1,
+    },
+    status: { ...disrupted(pod, reason, message, nowWallMs).status, phase: 'Failed', reason, message },
+  };
+  return {
+    ops: [deleteOp(resources.leases, lease), updateOp(resources.pods, pod, failed)],
+    notes: [warningOf(pod, reason, message)],
+  };
+}
