@@ -25,6 +25,7 @@ import { createNetworkIdentity } from '../ports/libp2p.ts';
 import { portMax, WrongCall } from './arguments.ts';
 import { openClient } from './client.ts';
 import type { Answer, Client } from './client.ts';
+import { serveDashboard } from './dashboard.ts';
 import { emptied } from './emptied.ts';
 import { freePort } from '../free-port.ts';
 import { hello } from './hello.ts';
@@ -137,6 +138,9 @@ async function run(session: Session): Promise<void> {
   const notice = relayNotice(runtime === 'docker' ? await probeReach() : null);
   if (notice !== null) progress.note(notice);
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);
+  const dashboard = await serveDashboard({ dir })
+    .then(({ link }) => link(), ({ message }: Error) => `not started: ${message}; try \`${shoal} dashboard\``);
+  console.log(`\n${pc.bold('Dashboard:')} ${dashboard}`);
   printNext(session);
 }
 
