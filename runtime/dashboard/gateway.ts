@@ -61,7 +61,7 @@ export async function startGateway({ port, upstream, rehearsals, printLink }: Ga
     if (call === 'POST /local/link') return printNewLink();
     if (!sessions.has(secret)) return signInRequired;
 
-    if (call === 'POST /local/rehearsal') rehearsals.start();
+    if (call === 'POST /local/rehearsal') rehearsals.start(url.searchParams.get('fixes') !== 'false');
     if (call === 'DELETE /local/rehearsal') rehearsals.cancel();
     if (url.pathname === '/local/rehearsal') return json(rehearsals.status());
     if (call === 'GET /local/rehearsal/result') return { status: 200, body: rehearsals.result() ?? 'null' };

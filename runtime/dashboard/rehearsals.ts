@@ -6,23 +6,25 @@ import { dashboardLimits } from '../../cluster/limits/dashboard.ts';
 import type { RehearsalRun } from '../../cluster/protocol/dashboard.ts';
 
 export interface Rehearsals {
-  start(): void;
+  start(withFixes: boolean): void;
   cancel(): void;
   status(): RehearsalRun;
   /** The JSON of the last rehearsal that finished. */
   result(): string | null;
 }
 
-/** `args` make Node print a rehearsal as JSON. */
-export function createRehearsals(args: readonly string[]): Rehearsals {
+/** `command` makes Node print a rehearsal as JSON. */
+export function createRehearsals(command: readonly string[]): Rehearsals {
   let running: ChildProcess | null = null;
   let last: { readonly json: string; readonly atMs: number } | null = null;
   let error: string | null = null;
 
-  function start(): void {
+  function start(withFixes: boolean): void {
     if (running !== null) return;
     error = null;
-    const child = execFile(process.execPath, args, { maxBuffer: dashboardLimits.rehearsalBytesMax }, (failure, json, stderr) => {
+    const args = withFixes ? command : [...command, '--no-fixes'];
+    const options = { maxBuffer: dashboardLimits.rehearsalBytesMax };
+    const child = execFile(process.execPath, args, options, (failure, json, stderr) => {
       if (running !== child) return;
       running = null;
       // Exit code 1 means that a weakness was found.

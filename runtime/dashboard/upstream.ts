@@ -23,9 +23,11 @@ export function createUpstream(endpoint: Endpoint): Upstream {
     const credentials = endpoint.credentials();
     const failures: string[] = [];
     let refusal: HttpResponse | null = null;
-    for (const server of new Set([current, ...learned, ...endpoint.servers])) {
+    const candidates = [...new Set([current, ...learned, ...endpoint.servers])];
+    for (const server of candidates) {
+      const silenceMs = server === candidates.at(-1) ? dashboardLimits.requestMs : dashboardLimits.failoverMs;
       try {
-        const response = await get(server, path, credentials, dashboardLimits.failoverMs);
+        const response = await get(server, path, credentials, silenceMs);
         if (response.status !== 200) {
           // This peer may be behind, overloaded, or on a release without a dashboard.
           refusal ??= response;

@@ -21,9 +21,8 @@ export function reportActors(node: string, running: ReadonlySet<AnyActorRef>, se
   }
 
   for (const selector of selectors) {
-    for (const actor of running) {
-      if (selector.endsWith('/') ? actor.id.startsWith(selector) : actor.id === selector) add(actor, { id: actor.id });
-    }
+    const selected = [...running].filter(({ id }) => (selector.endsWith('/') ? id.startsWith(selector) : id === selector));
+    for (const actor of selected.sort((a, b) => (a.id < b.id ? -1 : 1))) add(actor, { id: actor.id });
   }
   return { node, actors, charts };
 }

@@ -30,6 +30,7 @@ async function loadRun(path: string, previous: Run | null): Promise<Run> {
 export function RehearsalPage({ view, route }: PageProps): VNode {
   const { data: run } = usePoll(isServedByPeer ? null : runPath, loadRun);
   const [opened, setOpened] = useState(lastOpened);
+  const [withFixes, setWithFixes] = useState(true);
   const [error, setError] = useState<string | null>(null);
 
   function show(next: Opened | null): void {
@@ -50,7 +51,8 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
 
   function startOrCancel(): void {
     show(null);
-    request(runPath, run?.running ? 'DELETE' : 'POST').catch(({ message }: Error) => setError(message));
+    request(`${runPath}?fixes=${withFixes}`, run?.running ? 'DELETE' : 'POST')
+      .catch(({ message }: Error) => setError(message));
   }
 
   const result = opened?.result ?? run?.result;
@@ -58,8 +60,15 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
   const source = opened === null ? `Rehearsed ${duration(Date.now() - (run?.finishedMs ?? 0))} ago` : `From ${opened.name}`;
   const tools = (
     <>
-      <label class="button">Open a result<input type="file" accept=".json" onChange={(event) => open(event.currentTarget)} /></label>
-      {!isServedByPeer && <button class="primary" onClick={startOrCancel}>{run?.running ? 'Cancel' : 'Rehearse now'}</button>}
+      {!isServedByPeer && (
+        <>
+          <label><input type="checkbox" checked={withFixes} onChange={() => setWithFixes(!withFixes)} />Look for fixes</label>
+          <button class="primary" onClick={startOrCancel}>{run?.running ? 'Cancel' : 'Rehearse now'}</button>
+        </>
+      )}
+      <label class="button">
+        Open a result<input type="file" accept=".json" onChange={(event) => open(event.currentTarget)} />
+      </label>
     </>
   );
   return (

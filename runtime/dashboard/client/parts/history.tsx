@@ -17,7 +17,7 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
 }
 
 function describe({ kind, node, term, afterMs }: TimelineEntry): [Tone, string] {
-  const after = afterMs === undefined ? '' : ` after ${afterMs < 2000 ? `${afterMs} ms` : duration(afterMs)}`;
+  const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
     case 'started': return ['idle', `${node} started`];
     case 'elected': return ['info', `${node} leads in term ${term}`];

@@ -38,7 +38,10 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
       </div>
       <div class="stack">
         <div class="heading">
-          <p class="tools"><strong>State</strong>{selected.states.map((state) => <code key={state}>{state}</code>)}</p>
+          <p class="tools">
+            <strong>{labelOf(selected)}</strong>
+            {selected.states.map((state) => <code key={state}>{state}</code>)}
+          </p>
           {chart.states.some(({ states }) => states.length > 0) && (
             <label>
               <input type="checkbox" checked={expandAll} onChange={() => setQuery({ expand: expandAll ? '' : 'all' })} />
@@ -47,6 +50,7 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
           )}
         </div>
         <Diagram chart={chart} actor={selected} expandAll={expandAll} />
+        <small>▸ initial state · … has inner states · +2 more transitions; point at a label to see them</small>
         <Table columns={['Next state', 'Event [guard]']}>
           {next.map((each, index) => <tr key={index}><td>{each.target}</td><td class="wrap">{triggerOf(each)}</td></tr>)}
         </Table>

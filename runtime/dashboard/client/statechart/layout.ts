@@ -49,7 +49,8 @@ export function layOut(state: ChartState, isExpanded: (path: string) => boolean)
     .map((child) => layOut(child, isExpanded));
 
   const graph = new Graph<GraphLabel, NodeLabel, EdgeLabel>();
-  graph.setGraph({ nodesep: 20, edgesep: 14, ranksep: 24, marginx: padding, marginy: padding });
+  const isFlat = state.path === '' && state.states.every(({ states }) => states.length === 0);
+  graph.setGraph({ nodesep: 20, edgesep: 14, ranksep: isFlat ? 60 : 30, marginx: padding, marginy: padding });
   for (const { state: { path }, width, height } of boxes) graph.setNode(path, { width, height });
   for (const { from, to, label } of links) {
     graph.setEdge(from, to, { width: label.length * labelCharWidth, height: 14, labelpos: 'c' });
@@ -57,19 +58,39 @@ export function layOut(state: ChartState, isExpanded: (path: string) => boolean)
   layout(graph);
 
   const { width = 0, height = 0 } = graph.graph();
+  const placed = (path: string): Placed => ({ x: 0, y: 0, ...graph.node(path) });
+  const all = graph.nodes().map(placed);
   return {
     state,
     width: Math.max(titleWidth, width),
     height: titleHeight + height,
     children: boxes.map((box) => {
-      const { x = 0, y = 0 } = graph.node(box.state.path);
+      const { x, y } = placed(box.state.path);
       return { ...box, x: x - box.width / 2, y: y - box.height / 2 };
     }),
     edges: links.map(({ from, to, label, transitions }) => {
       const { x = 0, y = 0, points = [] } = graph.edge(from, to);
-      return { x, y, points, label, transitions };
+      return { x, y, label, transitions, points: route(placed(from), points.slice(1, -1), placed(to), all) };
     }),
   };
+}
+
+/** A box by its center. */
+interface Placed extends Point { readonly width: number; readonly height: number }
+
+/** Dagre aims edges at the centers of boxes, through any taller neighbor. These cross each row vertically instead. */
+function route(from: Placed, bends: readonly Point[], to: Placed, boxes: readonly Placed[]): Point[] {
+  const down = Math.sign(to.y - from.y);
+  const halfRow = (y: number): number => Math.max(0, ...boxes.filter((box) => box.y === y).map(({ height }) => height / 2));
+  function stub(box: Placed, toward: Point, side: number): Point[] {
+    const x = box.x + (box.width / 2 - 6) * Math.tanh((toward.x - box.x) / box.width);
+    return [box.height / 2, halfRow(box.y), halfRow(box.y) + padding].map((offset) => ({ x, y: box.y + side * offset }));
+  }
+  return [
+    ...stub(from, bends[0] ?? to, down),
+    ...bends.flatMap(({ x, y }) => [-down, down].map((side) => ({ x, y: y + side * halfRow(y) }))),
+    ...stub(to, bends.at(-1) ?? from, -down).reverse(),
+  ];
 }
 
 /** Stands for all children, as the source of their parent's own transitions. */
