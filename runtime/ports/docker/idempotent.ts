@@ -1,7 +1,7 @@
 // Engine calls that are safe to repeat.
 
 import type Dockerode from 'dockerode';
-import { statusOf } from './facts.ts';
+import { messageOf, statusOf } from './facts.ts';
 
 /** Creates, or finds the one of that name: it was made by an earlier run of this call. */
 export async function createOrAdopt(
@@ -10,7 +10,9 @@ export async function createOrAdopt(
   try {
     return await docker.createContainer(spec);
   } catch (error) {
-    if (statusOf(error) !== 409 || spec.name === undefined) throw error;
+    // Podman answers 500.
+    const exists = statusOf(error) === 409 || messageOf(error).includes('name is already in use');
+    if (!exists || spec.name === undefined) throw error;
     return docker.getContainer((await docker.getContainer(spec.name).inspect()).Id);
   }
 }

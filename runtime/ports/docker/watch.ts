@@ -11,7 +11,8 @@ import type { FactOf } from './messages.ts';
 import { observeSandbox } from './sandbox.ts';
 import type { SandboxHost } from './sandbox.ts';
 
-const actions = ['start', 'die', 'oom', 'destroy', 'stop', 'pause', 'unpause'];
+/** `died` and `remove` are Podman's names. */
+const actions = ['start', 'die', 'died', 'oom', 'destroy', 'remove', 'stop', 'pause', 'unpause'];
 const reconnectMsMin = 200, reconnectMsMax = 5_000;
 
 export interface EngineWatch { close(): Promise<void> }
