@@ -2,6 +2,7 @@
 
 import type { ContainersEvent, ContainersPort, LogOptions, RuntimeCall, RuntimeFailure } from '../../cluster/ports.ts';
 import type { FlowTable } from './flows/table.ts';
+import { createStartQueue } from './start-queue.ts';
 
 export type Done = Omit<Extract<ContainersEvent, { type: 'runtime-done' }>, 'type' | 'op'>;
 
@@ -26,11 +27,14 @@ export interface Engine {
 export function createEnginePort(engine: Engine): Omit<ContainersPort, 'name'> & { closeStreams(): void } {
   const { flows, deliver } = engine;
   const logs = new Map<string, OpenLog>();
+  const inTurn = createStartQueue();
+  const perform = (call: RuntimeCall): Promise<Done> =>
+    (call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call));
   return {
     call(op, call) {
       const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
       const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
-      Promise.all(drained).then(() => engine.perform(call)).then(
+      Promise.all(drained).then(() => perform(call)).then(
         (done) => deliver({ type: 'runtime-done', op, ...done }),
         (error: unknown) => deliver({ type: 'runtime-failed', op, failure: engine.asFailure(error, call) }),
       );

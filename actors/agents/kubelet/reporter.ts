@@ -34,6 +34,7 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
   const key = keyOf(resources.pods, pod);
   let timer: unknown = null, writing = false, stopped = false, failures = 0;
   let holdTimer: unknown = null;
+  let hasBeenReady = false;
 
   function flushIn(ms: number): void {
     if (timer !== null || stopped || writing) return;
@@ -85,7 +86,14 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
   }
 
   return {
-    touch: () => flushIn(limits.statusSettleMs),
+    touch() {
+      if (hasBeenReady || stopped || !allReady(hooks.view())) return flushIn(limits.statusSettleMs);
+      // Clients are waiting for this status, and no further change is about to follow it.
+      hasBeenReady = true;
+      if (timer !== null) services.clock.clearTimeout(timer);
+      timer = null;
+      flushIn(0);
+    },
     stop() {
       stopped = true;
       if (timer !== null) services.clock.clearTimeout(timer);
@@ -93,6 +101,9 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
     },
   };
 }
+
+const allReady = (view: PodView): boolean =>
+  view.facts.containers.length > 0 && view.facts.pod.spec.containers.every(({ name }) => view.container(name).ready);
 
 /** Null: the state has it already, or it is final. */
 function newStatus(services: PeerServices, view: PodView, stored: Pod): PodStatus | null {

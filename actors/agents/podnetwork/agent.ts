@@ -2,6 +2,7 @@
 
 import { setup } from 'xstate';
 import { limits } from '../../../cluster/limits.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
@@ -9,7 +10,7 @@ import type { Agent } from '../agent.ts';
 import { networkPlan } from './plan.ts';
 
 const podNetworkMachine = setup({
-  types: { events: {} as { readonly type: 'start' } | { readonly type: 'changed' } },
+  types: { events: {} as { readonly type: 'start' | 'changed' | 'pod-added' } },
   actions: { configure: () => undefined },
 }).createMachine({
   id: 'pod-network',
@@ -17,8 +18,10 @@ const podNetworkMachine = setup({
   states: {
     // A state that is still being replayed would remove routes that running pods depend on.
     waiting: { on: { start: 'configured' } },
-    configured: { entry: 'configure', on: { changed: 'batching' } },
-    batching: { after: { [limits.routesSettleMs]: 'configured' } },
+    configured: { entry: 'configure', on: { 'changed': 'batching', 'pod-added': 'urgent' } },
+    batching: { after: { [limits.routesSettleMs]: 'configured' }, on: { 'pod-added': 'urgent' } },
+    // A new pod gets no sandbox until it is in the plan.
+    urgent: { after: { 0: 'configured' } },
   },
 });
 
@@ -45,7 +48,9 @@ export function createPodNetworkAgent(services: PeerServices): Agent | null {
   return {
     start: () => actor.send({ type: 'start' }),
     changes(concerns) {
-      if (affectsPlan(concerns)) actor.send({ type: 'changed' });
+      const hasNewPod = concerns.pods.get(name)?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
+      if (hasNewPod) actor.send({ type: 'pod-added' });
+      else if (affectsPlan(concerns)) actor.send({ type: 'changed' });
     },
     stop: () => actor.stop(),
   };

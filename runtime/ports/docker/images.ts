@@ -39,8 +39,13 @@ export async function pull(docker: Dockerode, image: string, ofPod: readonly Reg
   return arrivedImageId(docker, image);
 }
 
+/** Asked once, because the engine runs several programs to state its version. */
+const architectures = new WeakMap<Dockerode, string>();
+
 export async function load(docker: Dockerode, image: BuiltinImage): Promise<string> {
-  const { archive, layer } = await imageArchive(image, (await docker.version()).Arch);
+  const arch = architectures.get(docker) ?? (await docker.version()).Arch;
+  architectures.set(docker, arch);
+  const { archive, layer } = await imageArchive(image, arch);
   const found = await inspect(docker, image.name);
   // Compare contents, because an image's id depends on the engine's image store.
   const contents = [found?.RootFS.Layers, found?.Config.Entrypoint, found?.Config.Cmd];

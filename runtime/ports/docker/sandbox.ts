@@ -34,6 +34,8 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
     },
+    // Skips Docker's own network setup, which starts a copy of dockerd. The sandbox still gets a namespace.
+    NetworkDisabled: mode === 'none',
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),

@@ -1,0 +1,8 @@
+// Limits of starting many pods at once.
+
+export const podStartLimits = {
+  /** Sandboxes created at a time, per core. More would finish no sooner in all, and would delay the first pods. */
+  sandboxesPerCore: 2,
+  /** A creation that takes longer is probably waiting for something, and lets the next one begin. */
+  sandboxTurnMs: 2_000,
+} as const;
