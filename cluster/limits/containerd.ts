@@ -1,10 +1,6 @@
 // Limits of the containerd adapter.
 
 export const containerdLimits = {
-  /** Time for an ordinary call, as in the kubelet. */
-  callTimeoutMs: 120_000,
-  /** Time for a pull. It fits several gigabytes on a slow link. */
-  pullTimeoutMs: 3_600_000,
   /** A daemon that takes longer to state its version is treated as down. */
   versionTimeoutMs: 20_000,
   /** Size of a reply. A list of some thousand containers fits. */

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import grpc from '@grpc/grpc-js';
+import { limits } from '../../../cluster/limits.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { eventEnvelope, imageService, runtimeService, subscription } from './messages.ts';
 import { decode, encode } from './schema.ts';
@@ -62,7 +63,7 @@ export function connectCri(socket: string = defaultSocket): CriClient {
 
   return {
     socket,
-    call: (method, request, timeoutMs = containerdLimits.callTimeoutMs) => new Promise((resolve, reject) => {
+    call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs) => new Promise((resolve, reject) => {
       type Method = Methods[typeof method];
       track(client.makeUnaryRequest(
         `/runtime.v1.${method in imageService ? 'Image' : 'Runtime'}Service/${method}`,

@@ -3,7 +3,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { containerdLimits } from '../../../cluster/limits/containerd.ts';
+import { limits } from '../../../cluster/limits.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
 import { podLabels, podOf } from '../docker/facts.ts';
@@ -87,7 +87,7 @@ export class Containers {
   async stop(id: string, graceMs: number): Promise<void> {
     const request = { id, graceSeconds: Math.ceil(graceMs / 1000) };
     try {
-      await this.#cri.call('StopContainer', request, graceMs + containerdLimits.callTimeoutMs);
+      await this.#cri.call('StopContainer', request, graceMs + limits.runtimeCallTimeoutMs);
     } catch (error) {
       // containerd can report an error for a container that exits by itself at that moment.
       if (!hasCode(error, 'NOT_FOUND') && (await this.get(id)).state !== containerState.exited) throw error;

@@ -1,7 +1,7 @@
 // Pulls images through CRI, and imports the ones that Shoal brings along.
 
 import { execFile } from 'node:child_process';
-import { containerdLimits } from '../../../cluster/limits/containerd.ts';
+import { limits } from '../../../cluster/limits.ts';
 import { pullWithCredentials } from '../docker/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../image/archive.ts';
 import type { BuiltinImage } from '../image/archive.ts';
@@ -16,7 +16,7 @@ export function containerdImages(cri: CriClient): ImageStore {
       const builtin = builtinImages.find((image) => image.name === name);
       if (builtin !== undefined) return loadBuiltin(cri, builtin);
       const { id } = await pullWithCredentials(name, credentials, (credential) =>
-        cri.call('PullImage', { image: { name }, credential: credential ?? undefined }, containerdLimits.pullTimeoutMs));
+        cri.call('PullImage', { image: { name }, credential: credential ?? undefined }, limits.imagePullTimeoutMs));
       return id;
     },
     list: async () => (await cri.call('ListImages', {})).images,
@@ -56,7 +56,7 @@ async function load(cri: CriClient, image: BuiltinImage): Promise<string> {
 function importArchive(socket: string, archive: Buffer): Promise<string | null> {
   const args = ['--address', socket, '--namespace', criNamespace, 'images', 'import', '-'];
   return new Promise((resolve) => {
-    const child = execFile('ctr', args, { timeout: containerdLimits.callTimeoutMs }, (error, _stdout, stderr) => {
+    const child = execFile('ctr', args, { timeout: limits.runtimeCallTimeoutMs }, (error, _stdout, stderr) => {
       if (error?.code === 'ENOENT') resolve('add the directory of its tool ctr to the peer\'s PATH');
       else resolve(error && (stderr.trim() || error.message));
     });

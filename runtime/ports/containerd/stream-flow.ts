@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FlowEnd } from '../../../cluster/flow.ts';
+import { limits } from '../../../cluster/limits.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { createFrameReader, dataHead, ping, synStream } from '../../spdy/frames.ts';
 import type { Frame } from '../../spdy/frames.ts';
@@ -83,7 +84,7 @@ export async function streamFlow(
 async function upgrade({ url, protocol }: StreamRequest): Promise<Socket> {
   if (!url.startsWith('http:')) throw new Error('TLS streams are not supported; turn off enable_tls_streaming in containerd');
   const request = httpRequest(url, {
-    method: 'POST', agent: false, timeout: containerdLimits.callTimeoutMs,
+    method: 'POST', agent: false, timeout: limits.runtimeCallTimeoutMs,
     headers: { 'Connection': 'Upgrade', 'Upgrade': 'SPDY/3.1', 'X-Stream-Protocol-Version': protocol },
   });
   request.on('timeout', () => request.destroy(new Error('containerd\'s streaming server does not answer')));

@@ -12,6 +12,8 @@ import type { AddressedPod } from './pods.ts';
 import { serviceObjects } from './services.ts';
 import { chain, set } from './table.ts';
 import type { TableObject } from './table.ts';
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { podAddresses } from '../podnetwork/leases.ts';
 
 export interface RulesetInput {
   readonly bridge: string;
@@ -38,7 +40,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     set('all-pods', ranges, rangeElements(subnets)),
     set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
     set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
-    set('hairpin', 'ipv4_addr . ipv4_addr', pods.map(({ ip }) => `${ip} . ${ip}`)),
+    set('hairpin', 'ipv4_addr . ipv4_addr', hairpinAddresses(input).map((ip) => `${ip} . ${ip}`)),
     ...serviceObjects(routes),
     ...podObjects(pods),
     ...natChains(input),
@@ -46,6 +48,13 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...guardChains(input),
     ...dnsStandbyObjects(subnet, subnets),
   ];
+}
+
+/** Includes the addresses that no pod has yet, so that most pods start without a change to the table. */
+function hairpinAddresses({ subnet, pods }: RulesetInput): string[] {
+  const inUse = pods.map(({ ip }) => ip);
+  if (subnet === null || subnet.prefix < podNetworkLimits.nodeSubnetPrefix) return inUse;
+  return [...podAddresses(subnet), ...inUse];
 }
 
 function natChains({ bridge, onLoopback }: RulesetInput): readonly TableObject[] {

@@ -33,11 +33,7 @@ export function openLeases(file: string): Leases {
 
   function neverUsed(subnet: Subnet, busy: ReadonlySet<string>): string | undefined {
     const known = new Set(leases.map(({ ip }) => ip));
-    // The first two addresses are the tunnel's and the gateway's, and the last is for broadcasts.
-    for (let offset = 2; offset < subnet.size - 1; offset++) {
-      const ip = formatAddress(subnet.base + offset);
-      if (!known.has(ip) && !busy.has(ip)) return ip;
-    }
+    for (const ip of podAddresses(subnet)) if (!known.has(ip) && !busy.has(ip)) return ip;
     return undefined;
   }
 
@@ -56,6 +52,11 @@ export function openLeases(file: string): Leases {
       if (addressOf(lease.uid) !== lease.ip) renew([lease]);
     },
   };
+}
+
+/** The first two addresses are the tunnel's and the gateway's, and the last is for broadcasts. */
+export function* podAddresses({ base, size }: Subnet): Generator<string> {
+  for (let offset = 2; offset < size - 1; offset++) yield formatAddress(base + offset);
 }
 
 function readLeases(file: string): readonly Lease[] {

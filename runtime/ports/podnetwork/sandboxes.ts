@@ -35,9 +35,11 @@ const outsideSubnet = (ip: string): Error => new Error(`${ip} is not in this nod
 export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): SandboxNetwork {
   /** The latest sandbox at each address, so this is bounded by the subnet. */
   const attachments = new Map<string, { readonly process: string; readonly done: Promise<void> }>();
+  /** Addresses that were just handed out, so that no sandbox can be connected at them yet. */
+  const fresh = new Set<string>();
 
   async function attach({ id, pid, uid, ip }: RunningSandbox): Promise<void> {
-    if (await isConnected({ id, pid, ip })) return;
+    if (!fresh.delete(ip) && await isConnected({ id, pid, ip })) return;
     await connect(await prepare({ uid, ip }), { id, pid, ip });
   }
 
@@ -61,7 +63,10 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
     settled: () => keeper.bridgeFor(null).catch(() => null),
     async allocate(uid, inUse) {
       const bridge = await keeper.bridgeFor(uid);
-      return bridge === null ? null : leases.allocate(bridge.subnet, uid, inUse);
+      if (bridge === null) return null;
+      const ip = leases.allocate(bridge.subnet, uid, inUse);
+      fresh.add(ip);
+      return ip;
     },
     attach(sandbox) {
       if (!adopt(sandbox)) return Promise.reject(outsideSubnet(sandbox.ip));
