@@ -120,7 +120,9 @@ function configure(netns: string, ...commands: readonly string[]): void {
 function enter(netns: string, name: string, ip: string, dir: string): Namespace {
   mkdirSync(dir);
   const inherited = Object.entries(process.env).filter(([key]) => !/_proxy$|^DOCKER_/i.test(key));
-  const env = { ...Object.fromEntries(inherited), DOCKER_HOST: `unix://${dir}/docker.sock` };
+  const env = {
+    ...Object.fromEntries(inherited), DOCKER_HOST: `unix://${dir}/docker.sock`, CONTAINERD_ADDRESS: `${dir}/cri/containerd.sock`,
+  };
   // `ip netns exec` would remount /sys, and Docker needs the cgroups there.
   const inside = (command: readonly string[]): string[] => [`--net=/run/netns/${netns}`, ...command];
   const run = (command: readonly string[], input = ''): Promise<Output> => new Promise((resolve) => {

@@ -8,7 +8,7 @@ import { eventEnvelope, imageService, runtimeService, subscription } from './mes
 import { decode, encode } from './schema.ts';
 import type { Decoded, Encodable } from './schema.ts';
 
-export const defaultSocket = '/run/containerd/containerd.sock';
+const defaultSocket = process.env['CONTAINERD_ADDRESS'] || '/run/containerd/containerd.sock';
 /** The containerd namespace that holds everything created through CRI. */
 export const criNamespace = 'k8s.io';
 
