@@ -78,6 +78,8 @@ export interface SandboxSpec {
   readonly hostNetwork: boolean;
   readonly hostPID?: true;
   readonly hostIPC?: true;
+  /** No container of the pod can see the sandbox's process, so it needs no seccomp filter, which is slow to set up. */
+  readonly hidden?: true;
   /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
   readonly runtimeHandler?: string;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */

@@ -17,6 +17,7 @@ export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Looku
       ({ containerPort, hostPort, protocol, hostIP })),
     ...runtimeHandler === undefined ? {} : { runtimeHandler },
     ...spec.hostPID === true ? { hostPID: true } : {}, ...spec.hostIPC === true ? { hostIPC: true } : {},
+    ...spec.hostPID === true || spec.shareProcessNamespace === true ? {} : { hidden: true },
     ...sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) },
   };
 }

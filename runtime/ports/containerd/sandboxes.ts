@@ -136,7 +136,7 @@ export class Sandboxes {
       sysctls: { ...spec.hostNetwork ? {} : networkSysctls, ...spec.sysctls },
       security: {
         namespaces: { network: mode(spec.hostNetwork), pid: mode(spec.hostPID), ipc: mode(spec.hostIPC) },
-        seccomp: { type: profileType.runtimeDefault },
+        seccomp: { type: spec.hidden ? profileType.unconfined : profileType.runtimeDefault },
       },
     });
     // containerd 2 doesn't say which sandbox image it uses, so Shoal's own has to be there in any case.

@@ -42,6 +42,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       NetworkMode: mode, IpcMode: 'shareable',
       PortBindings: bindings,
       Runtime: spec.runtimeHandler,
+      SecurityOpt: spec.hidden ? ['seccomp=unconfined'] : [],
       Sysctls: { ...spec.sysctls },
     },
   });
