@@ -34,7 +34,7 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
   const key = keyOf(resources.pods, pod);
   let timer: unknown = null, writing = false, stopped = false, failures = 0;
   let holdTimer: unknown = null;
-  let hasBeenReady = false;
+  let starting = pod.status?.phase !== 'Running';
 
   function flushIn(ms: number): void {
     if (timer !== null || stopped || writing) return;
@@ -87,9 +87,9 @@ export function createReporter(services: PeerServices, pod: Pod, hooks: Reporter
 
   return {
     touch() {
-      if (hasBeenReady || stopped || !allReady(hooks.view())) return flushIn(limits.statusSettleMs);
+      if (!starting || stopped || !allReady(hooks.view())) return flushIn(limits.statusSettleMs);
       // Clients are waiting for this status, and no further change is about to follow it.
-      hasBeenReady = true;
+      starting = false;
       if (timer !== null) services.clock.clearTimeout(timer);
       timer = null;
       flushIn(0);
