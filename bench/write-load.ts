@@ -1,29 +1,33 @@
-// A client that creates ConfigMaps one after the other, and moves to the next peer when one fails.
+// One client per peer creates ConfigMaps. A pause is a time in which no peer acknowledged any.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { present } from '../cluster/assert.ts';
 import { connectClient } from '../test/e2e/client.ts';
 import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
 import { startRole } from './traffic-load.ts';
 
 export interface Ack { readonly name: string; readonly atMs: number }
 
-const restMs = 20;
+const restMs = 150;
 
-/** Appends each acknowledged write to `acks`. Returns a function that stops the client. */
+/** Appends each acknowledged write to `acks`. Returns a function that stops the clients. */
 export function startWrites({ router, peers }: HostCluster, acks: Ack[]): () => void {
   return startRole(router, 'writer', peers.map(({ kubeconfig }) => kubeconfig), acks);
 }
 
-export async function writer(): Promise<void> {
-  const clients = (JSON.parse(process.argv.at(-1) ?? '') as string[]).map(connectClient);
-  for (let n = 0, failures = 0; ; n += 1) {
-    const name = `write-${n}`, client = present(clients[failures % clients.length], 'a peer');
+export function writer(): void {
+  const kubeconfigs = JSON.parse(process.argv.at(-1) ?? '') as string[];
+  for (const [n, kubeconfig] of kubeconfigs.entries()) void writeThrough(kubeconfig, `write-${n}`);
+}
+
+async function writeThrough(kubeconfig: string, prefix: string): Promise<never> {
+  const client = connectClient(kubeconfig);
+  for (let n = 0; ; n += 1) {
+    const name = `${prefix}-${n}`;
     try {
       await client.json('POST', '/api/v1/namespaces/default/configmaps', { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } });
       console.log(JSON.stringify({ name, atMs: Date.now() }));
     } catch {
-      failures += 1;
+      // Not acknowledged, so it may or may not be stored.
     }
     await sleep(restMs);
   }
