@@ -16,8 +16,8 @@ export interface LevelCheck {
   wrote(entries: readonly Entry[]): void;
 }
 
-/** A confirmation's lifetime, and as much again for the leader's clock and its write to disk. */
-const recentMs = 2 * upgradeLimits.confirmationMs;
+/** A confirmation's lifetime, with a margin for the leader's clock. */
+const recentMs = 1.5 * upgradeLimits.confirmationMs;
 
 export function createLevelCheck(report: Report, nowMs: () => number): LevelCheck {
   /** By `peer/maxLevel`. */

@@ -48,8 +48,18 @@ export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, heal
     const forMs = Math.min(healMs - atMs, drawDuration(own, fault));
     const drawn = drawFault(own, fault, peers, { atMs, forMs });
     if (fault === 'rough-return' && drawn.kind === 'crash') return [drawn, ...drawReturn(own, drawn, peers, healMs)];
+    if (drawn.kind === 'upgrade' && drawn.order.length > 2 && own.chance(1, 3)) {
+      return [drawn, drawAbsence(own, drawn, healMs)];
+    }
     return drawn.kind === 'wipe' && own.chance(1, 2) ? [drawn, drawPast(own, drawn, healMs)] : [drawn];
   }).flat();
+}
+
+/** The first peer reports its release, and is then away when the last one does. */
+function drawAbsence(random: Random, upgrade: FaultOf<'upgrade'>, healMs: number): Fault {
+  const atMs = upgrade.atMs + upgrade.everyMs;
+  const forMs = Math.min(healMs - atMs, upgrade.forMs + random.between(1_000, 10_000));
+  return { kind: 'crash', peers: upgrade.order.slice(0, 1), atMs, forMs };
 }
 
 /** A peer that returns fetches a snapshot and removes orphans. Independent faults rarely hit those few seconds. */

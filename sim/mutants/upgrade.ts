@@ -10,6 +10,6 @@ export const upgradeMutants: readonly Mutant[] = [
     edits: [{
       file: 'actors/membership/activation.ts', find: ' || !members.every(({ id }) => open.confirmed.has(id))', replace: '',
     }],
-    draw: { classes: ['upgrade', 'crash', 'power'], users: writers, chaosOnly: true },
+    draw: { classes: ['upgrade'], minutes: 2, users: writers, chaosOnly: true },
   },
 ];
