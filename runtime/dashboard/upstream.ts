@@ -21,7 +21,7 @@ export function createUpstream(endpoint: Endpoint): Upstream {
 
   async function overview(path: string): Promise<HttpResponse> {
     const credentials = endpoint.credentials();
-    const failures: string[] = [];
+    let failure = '';
     let refusal: HttpResponse | null = null;
     const candidates = [...new Set([current, ...learned, ...endpoint.servers])];
     for (const server of candidates) {
@@ -39,10 +39,10 @@ export function createUpstream(endpoint: Endpoint): Upstream {
         current = server;
         return response;
       } catch (error) {
-        failures.push(`${server}: ${messageOf(error)}`);
+        failure ||= `${server}: ${(error as NodeJS.ErrnoException).code ?? messageOf(error)}`;
       }
     }
-    if (refusal === null) throw new Error(`no peer answers (${failures.slice(0, 3).join('; ')})`);
+    if (refusal === null) throw new Error(`no peer answers (${failure})`);
     return refusal;
   }
 
@@ -54,7 +54,10 @@ async function get(
   server: string, path: string, { token, ...tls }: ReturnType<Endpoint['credentials']>, silenceMs: number,
 ): Promise<HttpResponse> {
   const isSecure = server.startsWith('https:');
-  const headers = { 'user-agent': 'shoal-dashboard', ...isSecure && token !== '' ? { authorization: `Bearer ${token}` } : {} };
+  const headers = {
+    'user-agent': 'shoal-dashboard',
+    ...isSecure && token !== '' ? { authorization: `Bearer ${token}` } : {},
+  };
   const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
     const url = `${server.replace(/\/$/, '')}${path}`;
     const request = (isSecure ? https : http).get(url, { ...tls, headers, timeout: silenceMs }, resolve);

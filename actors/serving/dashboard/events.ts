@@ -3,6 +3,7 @@
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
+import { parseTime } from '../../../cluster/objects/time.ts';
 import type { KubeEvent } from '../../../cluster/objects/types.ts';
 import type { EventView } from '../../../cluster/protocol/dashboard.ts';
 import { dependents, list } from '../../../cluster/state/query.ts';
@@ -17,8 +18,6 @@ export function eventsOf(state: State, namespace: string, kind: string, name: st
   const owned = new Set([...children, ...children.flatMap(ownedBy)]);
   return list<KubeEvent>(state, resources.events, namespace)
     .filter(({ involvedObject: about }) => (about?.kind === kind && about.name === name) || owned.has(about?.uid ?? ''))
-    .sort((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion))
-    .slice(0, dashboardLimits.eventsMax)
     .map((event) => ({
       at: event.lastTimestamp || textAt(event, 'eventTime') || textAt(event, 'metadata.creationTimestamp'),
       warning: event.type === 'Warning',
@@ -26,5 +25,8 @@ export function eventsOf(state: State, namespace: string, kind: string, name: st
       reason: event.reason ?? '',
       message: (event.message ?? '').slice(0, dashboardLimits.eventCharsMax),
       count: event.count ?? 1,
-    }));
+    }))
+    .sort((a, b) => (parseTime(a.at) ?? 0) - (parseTime(b.at) ?? 0))
+    .slice(-dashboardLimits.eventsMax)
+    .reverse();
 }

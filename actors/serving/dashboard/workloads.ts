@@ -100,5 +100,6 @@ function podView(pod: Pod, application: string): PodView {
 function healthOf(pod: Pod, status: string): PodView['health'] {
   if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';
   if (isReady(pod)) return 'ready';
-  return pod.status?.phase === 'Failed' || /Err|BackOff|Invalid|OOMKilled|ExitCode|Signal/.test(status) ? 'failing' : 'waiting';
+  if (pod.status?.phase === 'Failed') return 'failing';
+  return /Err|BackOff|Invalid|OOMKilled|ExitCode|Signal/.test(status) ? 'failing' : 'waiting';
 }

@@ -90,7 +90,7 @@ function Warnings({ view }: { view: View }): VNode {
     <>
       {!view.quorum && (
         <Banner tone="bad" title={`${view.peer} has no quorum`}>
-          Pods keep running, but writes are refused, and you see the last state that this peer knows. If this lasts,
+          It refuses writes, and you see the last state that it knows. If this outlasts an election,
           bring the missing voters back, or run <code>shoal recover</code> if they are gone for good.
         </Banner>
       )}

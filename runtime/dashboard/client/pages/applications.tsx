@@ -42,7 +42,9 @@ function ApplicationTable({ applications }: { applications: readonly ShownApplic
     <Table columns={['Name', 'Status', 'Ready', 'Namespace', 'Kind', 'Nodes', 'Pods']}>
       {applications.map((application) => (
         <tr key={application.id}>
-          <td><a href={href(['applications', application.namespace, application.kind, application.name])}>{application.name}</a></td>
+          <td>
+            <a href={href(['applications', application.namespace, application.kind, application.name])}>{application.name}</a>
+          </td>
           <td><Status {...application} /></td>
           <td>{application.ready}</td>
           <td>{application.namespace}</td>

@@ -3,15 +3,16 @@
 import type { VNode } from 'preact';
 import type { ClusterView } from '../../../../cluster/protocol/dashboard.ts';
 import { byName, plural } from '../data/format.ts';
+import { href } from '../data/route.ts';
 import type { Marked, PageProps, Tone, View } from '../data/view.ts';
 import { Filters, matches } from '../parts/filters.tsx';
 import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
-import { bareNode, ClusterMap } from '../parts/map.tsx';
+import { bareNode, ClusterMap, roomyNodesMax } from '../parts/map.tsx';
 import { Empty, Prose } from '../parts/notices.tsx';
 
 const legend = { good: 'Ready', warn: 'Not ready', bad: 'Failing', idle: 'Ended or unknown' };
-const recentEntries = 8;
+const recentEntries = 12;
 const openProblems = 3;
 
 export function ClusterPage({ view, route }: PageProps): VNode {
@@ -28,18 +29,23 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   if (cluster === null) {
     return (
       <>
-        <Heading title="Your pods">To see the leader, the voters and all nodes, you need a role that can list nodes.</Heading>
+        <Heading title="Your pods">
+          To see the leader, the voters and all nodes, you need a role that can list nodes.
+        </Heading>
         {map}
       </>
     );
   }
+  // Below a large map, the problems would be out of sight.
+  const isSmall = nodes.length <= roomyNodesMax;
+  const problems = <Problems problems={cluster.problems} applications={view.applications} />;
   return (
     <>
       <Summary view={view} cluster={cluster} />
       <div class="columns">
-        {map}
+        <div class="stack">{map}{isSmall && problems}</div>
         <div class="stack">
-          {cluster.problems.length > 0 && <Problems problems={cluster.problems} />}
+          {!isSmall && problems}
           <Card title="Recent changes" tools={<a href="#/timeline">See all</a>}>
             <History entries={cluster.timeline.slice(-recentEntries)} nowMs={view.nowMs} />
           </Card>
@@ -71,14 +77,21 @@ function Summary({ view, cluster }: { view: View; cluster: ClusterView }): VNode
 }
 
 function verdictOn(quorum: boolean, survives: number): [Tone, string, string] {
-  if (!quorum) return ['bad', 'No quorum', 'Writes resume once a majority of the voters has elected a leader.'];
+  if (!quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
   if (survives === 0) return ['warn', 'One more failure can stop writes', 'The cluster has a quorum, but no voter to spare.'];
   const which = survives === 1 ? 'Any node can fail' : `Any ${survives} nodes can fail at once`;
   return ['good', `Survives ${plural(survives, 'more failure')}`, `${which}, even the leader, and the cluster carries on.`];
 }
 
-function Problems({ problems }: { problems: readonly string[] }): VNode {
-  const items = problems.map((problem) => <li key={problem}><Prose text={problem} /></li>);
+function Problems({ problems, applications }: Pick<ClusterView, 'problems'> & Pick<View, 'applications'>): VNode | null {
+  const unhealthy = applications.filter(({ status }) => status === 'Down' || status === 'Degraded');
+  const items = [
+    ...problems.map((problem) => <li key={problem}><Prose text={problem} /></li>),
+    ...unhealthy.map(({ id, namespace, kind, name, ready }) => (
+      <li key={id}><a href={href(['applications', namespace, kind, name])}>{name}</a> has {ready} pods ready.</li>
+    )),
+  ];
+  if (items.length === 0) return null;
   return (
     <Card title="Needs attention">
       <ul class="notes">{items.slice(0, openProblems)}</ul>

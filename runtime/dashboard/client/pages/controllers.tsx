@@ -9,7 +9,9 @@ import { Actors } from '../statechart/actors.tsx';
 export function ControllersPage({ route }: PageProps): VNode {
   return (
     <>
-      <Heading title="Controllers">The scheduler and the controllers run on the leader, and move with each election.</Heading>
+      <Heading title="Controllers">
+        The scheduler and the controllers run on the leader, and move with each election.
+      </Heading>
       <div class="card"><Actors path={dashboardPath('controllers')} route={route} /></div>
     </>
   );

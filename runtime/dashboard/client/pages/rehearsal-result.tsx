@@ -16,7 +16,9 @@ const legend = { good: 'Stays up', warn: 'Application degraded', bad: 'Applicati
 const worstOf = ({ quorumLost, outcomes }: Trial): number =>
   (quorumLost ? Number.MAX_SAFE_INTEGER : Math.max(0, ...Object.values(outcomes).map(severity)));
 
-export function RehearsalResult({ view, route, rehearsal, source }: PageProps & { rehearsal: Rehearsal; source: string }): VNode {
+export function RehearsalResult(
+  { view, route, rehearsal, source }: PageProps & { rehearsal: Rehearsal; source: string },
+): VNode {
   const trials = rehearsal.trials.toSorted((a, b) => worstOf(b) - worstOf(a));
   const selected = trials.find(({ failure }) => failure.title === route.query['failure']) ?? trials[0];
   const title = `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
@@ -26,7 +28,9 @@ export function RehearsalResult({ view, route, rehearsal, source }: PageProps & 
       <div class="columns">
         {selected && (
           <Card title={`If ${selected.failure.title}`}>
-            {selected.quorumLost && <Banner tone="bad" title="The quorum is lost">No pod is replaced until it is back.</Banner>}
+            {selected.quorumLost && (
+              <Banner tone="bad" title="The quorum is lost">No pod is replaced until it is back.</Banner>
+            )}
             <TrialMap view={view} rehearsal={rehearsal} trial={selected} />
             <Outcomes trial={selected} />
           </Card>

@@ -62,7 +62,9 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
     <>
       {!isServedByPeer && (
         <>
-          <label><input type="checkbox" checked={withFixes} onChange={() => setWithFixes(!withFixes)} />Look for fixes</label>
+          <label>
+            <input type="checkbox" checked={withFixes} onChange={() => setWithFixes(!withFixes)} />Look for fixes
+          </label>
           <button class="primary" onClick={startOrCancel}>{run?.running ? 'Cancel' : 'Rehearse now'}</button>
         </>
       )}
@@ -77,7 +79,9 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
         Fails each node and zone in a simulated copy of the cluster. The real one is only read.
       </Heading>
       {failure && <Banner tone="bad" title="No result"><Prose text={failure} /></Banner>}
-      {run?.running && <Banner tone="info" title="Rehearsing">This takes seconds for a few nodes, and minutes for many.</Banner>}
+      {run?.running && (
+        <Banner tone="info" title="Rehearsing">This takes seconds for a few nodes, and minutes for many.</Banner>
+      )}
       {result ? <RehearsalResult view={view} route={route} rehearsal={result} source={source} /> : (
         <div class="card">
           <Empty title="No rehearsal yet">

@@ -31,7 +31,8 @@ export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProp
       <Heading title="Timeline" tools={picker}>Elections, failures and recoveries, as {peer} saw them.</Heading>
       <Card title="Leaders and outages"><Lanes spans={spans} fromMs={fromMs} nowMs={nowMs} /></Card>
       <Card title="Changes">
-        {entries.length === 0 ? <Empty title="Nothing happened in this period" /> : <History entries={entries} nowMs={nowMs} />}
+        {entries.length === 0 ? <Empty title="Nothing happened in this period" />
+          : <History entries={entries} nowMs={nowMs} />}
       </Card>
     </>
   );
@@ -62,7 +63,9 @@ function Lanes({ spans, fromMs, nowMs }: { spans: readonly Span[]; fromMs: numbe
         </small>
       </div>
       <p class="legend">
-        {Object.entries(labels).map(([kind, label]) => <span key={kind} class="status"><i class={`span ${kind}`} />{label}</span>)}
+        {Object.entries(labels).map(([kind, label]) => (
+          <span key={kind} class="status"><i class={`span ${kind}`} />{label}</span>
+        ))}
       </p>
     </div>
   );

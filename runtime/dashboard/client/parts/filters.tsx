@@ -10,7 +10,10 @@ export function Filters({ view, route }: PageProps): VNode {
   const namespaces = [...new Set(['', ...view.workloads.namespaces, namespace])];
   return (
     <>
-      <select aria-label="Namespace" value={namespace} onChange={(event) => setQuery({ namespace: event.currentTarget.value })}>
+      <select
+        aria-label="Namespace" value={namespace}
+        onChange={(event) => setQuery({ namespace: event.currentTarget.value })}
+      >
         {namespaces.map((name) => <option key={name} value={name}>{name || 'All namespaces'}</option>)}
       </select>
       <input

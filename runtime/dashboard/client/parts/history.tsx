@@ -10,7 +10,11 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
     <ol class="history">
       {entries.toReversed().map((entry, index) => {
         const [tone, text] = describe(entry);
-        return <li key={index}><time>{clockTime(entry.atMs, nowMs)}</time><i class={`mark ${tone}`} /><span>{text}</span></li>;
+        return (
+          <li key={index}>
+            <time>{clockTime(entry.atMs, nowMs)}</time><i class={`mark ${tone}`} /><span>{text}</span>
+          </li>
+        );
       })}
     </ol>
   );

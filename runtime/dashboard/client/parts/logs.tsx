@@ -21,7 +21,10 @@ export function Logs({ pod, route }: { pod: Pod; route: Route }): VNode {
   return (
     <>
       <div class="tools">
-        <select aria-label="Container" value={container} onChange={(event) => setQuery({ container: event.currentTarget.value })}>
+        <select
+          aria-label="Container" value={container}
+          onChange={(event) => setQuery({ container: event.currentTarget.value })}
+        >
           {containersOf(pod).map(({ name }) => <option key={name}>{name}</option>)}
         </select>
         <label>
@@ -48,11 +51,15 @@ function Tail({ text }: { text: string }): VNode {
     setPaused(scrollHeight - scrollTop - clientHeight < 2 ? null : paused ?? text);
   return (
     <>
-      <pre ref={box} class="log" role="region" aria-label="Log output" tabIndex={0} onScroll={(event) => scrolled(event.currentTarget)}>
+      <pre
+        ref={box} class="log" role="region" aria-label="Log output" tabIndex={0}
+        onScroll={(event) => scrolled(event.currentTarget)}
+      >
         {(paused ?? text).replace(colorCodes, '')}
       </pre>
       <small>
-        {paused === null ? `Following the last ${dashboardLimits.logLinesMax} lines.` : 'Paused. Scroll to the end to follow.'}
+        {paused === null ? `Following the last ${dashboardLimits.logLinesMax} lines.`
+          : 'Paused. Scroll to the end to follow.'}
       </small>
     </>
   );

@@ -12,7 +12,7 @@ export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'ton
 type Meanings = Partial<Record<Tone, string>>;
 
 /** Up to these sizes there is room for the pods' names. */
-const roomyNodesMax = 12;
+export const roomyNodesMax = 12;
 const namedPodsMax = 10;
 
 /** A node of which only the name is known. */
@@ -63,6 +63,7 @@ export function ClusterMap(
 function Tile({ node, pods, isRoomy }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean }): VNode {
   const { name, role, zone, status, tone } = node;
   const votes = role === 'leader' || role === 'voter';
+  const details = [status, votes && zone && `zone ${zone}`, isRoomy && plural(pods.length, 'pod')];
   return (
     <li class={`node ${tone} ${role ?? ''}`} aria-label={[name, role, status].filter(Boolean).join(', ')}>
       <div class="name">
@@ -70,7 +71,7 @@ function Tile({ node, pods, isRoomy }: { node: MapNode; pods: readonly ShownPod[
         {votes && <span class="role">{capitalize(role)}</span>}
       </div>
       {(isRoomy || votes || tone !== 'good') && (
-        <small>{[status, votes && zone, isRoomy && plural(pods.length, 'pod')].filter(Boolean).join(' · ')}</small>
+        <small>{details.filter(Boolean).join(' · ')}</small>
       )}
       {isRoomy && pods.length <= namedPodsMax ? <PodChips pods={pods} /> : <PodMarks pods={pods} />}
     </li>

@@ -30,7 +30,9 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
         <h3>Running on {node}</h3>
         <nav class="picker" aria-label="Actors">
           {actors.map((actor) => (
-            <a key={`${actor.id} ${actor.child}`} href={hrefWith({ actor: labelOf(actor) })} aria-current={actor === selected}>
+            <a
+              key={`${actor.id} ${actor.child}`} href={hrefWith({ actor: labelOf(actor) })} aria-current={actor === selected}
+            >
               <span>{labelOf(actor)}</span><small>{actor.states.map(nameOf).join(', ')}</small>
             </a>
           ))}
@@ -50,7 +52,11 @@ function Report({ report: { node, actors, charts }, route }: { report: ActorRepo
           )}
         </div>
         <Diagram chart={chart} actor={selected} expandAll={expandAll} />
-        <small>▸ initial state · … has inner states · +2 more transitions; point at a label to see them</small>
+        <p class="legend">
+          <span><code>▸</code> initial state</span>
+          <span><code>…</code> has inner states</span>
+          <span><code>+2</code> more transitions, shown on hover</span>
+        </p>
         <Table columns={['Next state', 'Event [guard]']}>
           {next.map((each, index) => <tr key={index}><td>{each.target}</td><td class="wrap">{triggerOf(each)}</td></tr>)}
         </Table>

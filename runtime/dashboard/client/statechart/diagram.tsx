@@ -18,12 +18,18 @@ export function Diagram({ chart, actor, expandAll }: { chart: ChartState; actor:
   const root = useMemo(() => layOut(chart, (path) => expandAll || isActive(path)),
     [JSON.stringify(chart), actor.states.join(), expandAll]);
   return (
-    <div class="diagram scroll" tabIndex={0} role="img" aria-label={`Statechart of ${actor.machine}, in ${actor.states.join(' and ')}`}>
+    <div
+      class="diagram scroll" tabIndex={0} role="img"
+      aria-label={`Statechart of ${actor.machine}, in ${actor.states.join(' and ')}`}
+    >
       <svg
         viewBox={`0 ${titleHeight} ${root.width} ${root.height - titleHeight}`}
         style={{ maxWidth: `${root.width}px`, minWidth: `${root.width * scaleMin}px` }}
       >
-        <marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8" markerUnits="userSpaceOnUse" orient="auto">
+        <marker
+          id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8"
+          markerUnits="userSpaceOnUse" orient="auto"
+        >
           <path d="M0 0L8 4L0 8z" />
         </marker>
         <Contents box={root} isActive={isActive} />
@@ -39,7 +45,8 @@ function Contents({ box, isActive }: { box: Box; isActive: IsActive }): VNode {
       {box.children.map((child) => {
         const { path, type, states } = child.state;
         const isOpen = child.children.length > 0;
-        const classes = ['state', type, isOpen && 'open', isActive(path) && 'active', box.state.type === 'parallel' && 'region'];
+        const isRegion = box.state.type === 'parallel';
+        const classes = ['state', type, isOpen && 'open', isActive(path) && 'active', isRegion && 'region'];
         return (
           <g key={path} class={classes.filter(Boolean).join(' ')} transform={`translate(${child.x} ${child.y})`}>
             <rect width={child.width} height={child.height} rx={8} />

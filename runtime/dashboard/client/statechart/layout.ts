@@ -50,7 +50,7 @@ export function layOut(state: ChartState, isExpanded: (path: string) => boolean)
 
   const graph = new Graph<GraphLabel, NodeLabel, EdgeLabel>();
   const isFlat = state.path === '' && state.states.every(({ states }) => states.length === 0);
-  graph.setGraph({ nodesep: 20, edgesep: 14, ranksep: isFlat ? 60 : 30, marginx: padding, marginy: padding });
+  graph.setGraph({ nodesep: 20, edgesep: 14, ranksep: isFlat ? 64 : 40, marginx: padding, marginy: padding });
   for (const { state: { path }, width, height } of boxes) graph.setNode(path, { width, height });
   for (const { from, to, label } of links) {
     graph.setEdge(from, to, { width: label.length * labelCharWidth, height: 14, labelpos: 'c' });
@@ -81,14 +81,16 @@ interface Placed extends Point { readonly width: number; readonly height: number
 /** Dagre aims edges at the centers of boxes, through any taller neighbor. These cross each row vertically instead. */
 function route(from: Placed, bends: readonly Point[], to: Placed, boxes: readonly Placed[]): Point[] {
   const down = Math.sign(to.y - from.y);
-  const halfRow = (y: number): number => Math.max(0, ...boxes.filter((box) => box.y === y).map(({ height }) => height / 2));
+  const halfRow = (y: number): number =>
+    Math.max(0, ...boxes.filter((box) => box.y === y).map(({ height }) => height / 2));
   function stub(box: Placed, toward: Point, side: number): Point[] {
-    const x = box.x + (box.width / 2 - 6) * Math.tanh((toward.x - box.x) / box.width);
-    return [box.height / 2, halfRow(box.y), halfRow(box.y) + padding].map((offset) => ({ x, y: box.y + side * offset }));
+    const offset = toward.x - box.x;
+    const x = box.x + (box.width / 2 - 6) * offset / (Math.abs(offset) + box.width);
+    return [box.height / 2, halfRow(box.y) + 8, halfRow(box.y) + 16].map((dy) => ({ x, y: box.y + side * dy }));
   }
   return [
     ...stub(from, bends[0] ?? to, down),
-    ...bends.flatMap(({ x, y }) => [-down, down].map((side) => ({ x, y: y + side * halfRow(y) }))),
+    ...bends.flatMap(({ x, y }) => [-down, down].map((side) => ({ x, y: y + side * Math.max(5, halfRow(y)) }))),
     ...stub(to, bends.at(-1) ?? from, -down).reverse(),
   ];
 }
