@@ -20,7 +20,7 @@ const fileTimeoutMs = 8 * 60_000, reasonLength = 3_000;
 const alone = 'test/e2e/';
 /** … but for these, which do neither: they wait more than they work, and run three at a time. */
 const patient = [
-  'access', 'aggregation', 'certificates', 'client-node', 'commands', 'debug', 'drain', 'fuzz', 'helm',
+  'access', 'aggregation', 'certificates', 'client-node', 'commands', 'dashboard', 'debug', 'drain', 'fuzz', 'helm',
   'jobs', 'join', 'kubectl', 'large-lists', 'minority', 'package', 'recover', 'report-page',
   'streams-process', 'tokens', 'webhooks',
 ].map((name) => `${alone}${name}.test.ts`);

@@ -32,6 +32,7 @@ async function assertServesHello(shoal, cwd) {
   try {
     await until('shoal dev is up', () => output.includes('Ctrl-C') || dev.exitCode !== null, 180_000);
     assert.match(output, 'Hello from hello-');
+    assert.match(output, /Dashboard:.* http:\/\/127\.0\.0\.1:6480\/#code=/);
   } finally {
     dev.kill();
     await exited;
@@ -90,6 +91,12 @@ test('the package has the API descriptions, and modules at their released paths'
     import { quantityMilli } from 'shoal/dist/cluster/api/quantity.js';
     console.log(JSON.stringify([installedDescriptions().of('${definition}'), quantityMilli('2')]));`);
   assert.equal(JSON.parse(output), [installedDescriptions().of(definition), 2_000]);
+});
+
+test('the package has the dashboard, already bundled', async () => {
+  const script = `import { findAsset } from 'shoal/dist/runtime/dashboard/assets.js';
+    process.stdout.write((await findAsset('main.js')).body);`;
+  assert.match(await run(project, 'node', '--input-type=module', '--eval', script), 'Replicated log');
 });
 
 test('the examples and the code in docs/library.md type-check and run against the installed package', async () => {

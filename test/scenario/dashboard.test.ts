@@ -21,7 +21,8 @@ function ask(target, { user, peer = 1 } = {}) {
 function grant(user, verbs) {
   const path = '/apis/rbac.authorization.k8s.io/v1/namespaces/default', metadata = { name: user };
   create(`${path}/roles`, { metadata, rules: [{ apiGroups: [''], resources: ['pods'], verbs }] });
-  create(`${path}/rolebindings`, { metadata, roleRef: { kind: 'Role', name: user }, subjects: [{ kind: 'User', name: user }] });
+  create(`${path}/rolebindings`,
+    { metadata, roleRef: { kind: 'Role', name: user }, subjects: [{ kind: 'User', name: user }] });
 }
 
 test('pods are grouped into applications, with the events of all their parts', () => {

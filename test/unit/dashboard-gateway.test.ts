@@ -27,7 +27,8 @@ test.before(async () => {
     forwarded.push(path);
     return { status: 200, body: '<h1>a log line</h1>' };
   }
-  gateway = await startGateway({ port: 0, upstream, rehearsals: createRehearsals(['-v']), printLink: (link) => printed.push(link) });
+  const printLink = (link) => printed.push(link);
+  gateway = await startGateway({ port: 0, upstream, rehearsals: createRehearsals(['-v']), printLink });
 });
 test.after(() => gateway.close());
 
@@ -46,7 +47,9 @@ test('a new link goes to the terminal, not to whoever asks for it', async () => 
 });
 
 test('other host names and origins are refused, even with a session', async () => {
-  const foreign = [{ host: 'rebound.test' }, { host: 'localhost.rebound.test' }, { origin: 'http://127.0.0.1:1' }, { origin: 'null' }];
+  const foreign = [
+    { host: 'rebound.test' }, { host: 'localhost.rebound.test' }, { origin: 'http://127.0.0.1:1' }, { origin: 'null' },
+  ];
   for (const headers of foreign) {
     for (const [method, path] of [['GET', '/'], ['GET', overviewPath], ['POST', '/local/rehearsal']]) {
       assert.is((await send(method, path, { ...session, ...headers })).status, 403);
@@ -79,7 +82,9 @@ test('links expire, and the oldest sessions make room for new ones', () => {
 });
 
 test('a peer that hangs and one without a dashboard are passed over', async () => {
-  const handlers = [() => {}, (_, response) => response.writeHead(404).end(), (_, response) => response.end('{"servers":[]}')];
+  const handlers = [
+    () => {}, (_, response) => response.writeHead(404).end(), (_, response) => response.end('{"servers":[]}'),
+  ];
   const peers = handlers.map((handler) => createServer(handler).listen(0, '127.0.0.1').unref());
   await Promise.all(peers.map((peer) => once(peer, 'listening')));
   const servers = peers.map((peer) => `http://127.0.0.1:${peer.address().port}`);
