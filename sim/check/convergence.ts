@@ -139,12 +139,16 @@ function isHeldUp(view: ConvergenceView, state: State, { metadata, spec }: Deplo
     .some((pod) => blocks(pod) && matchesSelector(spec.selector, pod.metadata.labels));
 }
 
+/** A stranded pod keeps everything else in its namespace from being deleted, and no new pod is allowed there. */
+const isInLeavingNamespace = (state: State, { metadata: { namespace = '' } }: KubeObject): boolean =>
+  get(state, objectKey(resources.namespaces, '', namespace))?.metadata.deletionTimestamp !== undefined;
+
 function workloads(view: ConvergenceView, state: State): string | null {
   for (const one of list<Deployment>(state, resources.deployments)) {
     const { name, generation, deletionTimestamp } = one.metadata;
     const { status = {} } = one, wanted = one.spec.replicas ?? 1;
     if (deletionTimestamp !== undefined) return `deployment ${name} is being deleted`;
-    if (isHeldUp(view, state, one)) continue;
+    if (isHeldUp(view, state, one) || isInLeavingNamespace(state, one)) continue;
     if (status.observedGeneration !== generation) return `deployment ${name} is not observed`;
     for (const field of ['replicas', 'updatedReplicas', 'readyReplicas', 'availableReplicas'] as const) {
       if ((status[field] ?? 0) !== wanted) {
@@ -156,7 +160,7 @@ function workloads(view: ConvergenceView, state: State): string | null {
     const { name, deletionTimestamp } = one.metadata;
     const { status } = one, wanted = one.spec.replicas ?? 1;
     if (deletionTimestamp !== undefined) return `replica set ${name} is being deleted`;
-    if ((status?.replicas ?? 0) !== wanted) {
+    if ((status?.replicas ?? 0) !== wanted && !isInLeavingNamespace(state, one)) {
       return `replica set ${name} has ${status?.replicas ?? 0} of ${wanted}`;
     }
   }

@@ -11,7 +11,9 @@ import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
+import { objectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Note, ReconcileContext, Step } from './controller.ts';
 import { pinnedNodeProblem } from './pinned-node.ts';
@@ -41,6 +43,9 @@ export function podsPerCommand(template: PodTemplateSpec): number {
  */
 export function creations(state: State, what: Creation, count: number, context: ReconcileContext): Step[] {
   const { owner, describe = (pod: Pod): string => `Created pod: ${pod.metadata.name}` } = what;
+  // A terminating namespace refuses new pods, and keeps their owner until its last pod is gone.
+  const namespace = get(state, objectKey(resources.namespaces, '', owner.metadata.namespace ?? ''));
+  if (namespace?.metadata.deletionTimestamp !== undefined) return [];
   const most = podsPerCommand(what.template), slow = context.refusal !== null;
   const taken = new Set<string>(), steps: Step[] = [], askedMax = slow ? 1 : limits.podsAskedMax;
   const refused: Note = { ...noteOf(owner, 'FailedCreate', 'Error creating: '), type: 'Warning' };
