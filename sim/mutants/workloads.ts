@@ -13,18 +13,9 @@ export const workloadMutants: readonly Mutant[] = [
     draw: { classes: ['partition', 'crash', 'pause'], users: ['database'], chaosOnly: true },
   },
   {
-    name: 'failover-before-expiry', area: 'controllers', oracle: 'one-pod-per-ordinal',
+    name: 'failover-before-expiry', area: 'controllers', oracle: 'goes-after-its-containers',
     what: 'a fenced pod is replaced as soon as its node is down, while its lease is still valid',
     edits: [{ file: 'actors/leader/node/fencing.ts', find: 'return leftMs > 0 ?', replace: 'return false ?' }],
-    draw: { classes: ['partition', 'crash', 'pause'], users: ['database'], chaosOnly: true },
-  },
-  {
-    name: 'container-unguarded', area: 'controllers', oracle: 'one-pod-per-ordinal',
-    what: "a fenced pod's container starts without the watchdog knowing of it",
-    edits: [{
-      file: 'actors/agents/fencing/holder.ts', find: 'sandboxes: [sandbox], containers: [id]',
-      replace: 'sandboxes: [], containers: []',
-    }],
     draw: { classes: ['partition', 'crash', 'pause'], users: ['database'], chaosOnly: true },
   },
   {

@@ -6,18 +6,23 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Dockerode from 'dockerode';
+import { createContainerdRuntime } from '../../runtime/ports/containerd.ts';
 import { createDockerRuntime } from '../../runtime/ports/docker.ts';
 import { createProcessRuntime } from '../../runtime/ports/process.ts';
-import { makeBusybox } from '../docker.ts';
+import { startContainerd } from '../containerd.ts';
+import { busybox, makeBusybox } from '../docker.ts';
+
+const adapters = { docker: createDockerRuntime, containerd: createContainerdRuntime, process: createProcessRuntime };
 
 export async function withRuntime(kind, body) {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-runtime-'));
   const pod = { namespace: 'contract', name: 'pod', uid: randomUUID() };
-  const image = kind === 'docker' ? `shoal.test/busybox:${pod.uid}` : 'shoal.dev/host:1';
+  const image = { docker: `shoal.test/busybox:${pod.uid}`, containerd: busybox, process: 'shoal.dev/host:1' }[kind];
+  const daemon = kind === 'containerd' ? await startContainerd(join(dir, 'daemon')) : null;
   if (kind === 'docker') await makeBusybox(new Dockerode(), image);
   const events = new EventEmitter();
   const deliver = (event) => events.emit(event.op ?? event.stream ?? event.flow ?? event.type, event);
-  const port = (kind === 'docker' ? createDockerRuntime : createProcessRuntime)({ dir, deliver, owner: pod.uid, hostIP: '127.0.0.1' });
+  const port = adapters[kind]({ dir, deliver, owner: pod.uid, hostIP: '127.0.0.1', socket: daemon?.socket, network: null });
   const abort = new AbortController();
   const deadline = setTimeout(() => abort.abort(), 180_000);
 
@@ -63,6 +68,7 @@ export async function withRuntime(kind, body) {
   } finally {
     await call({ call: 'remove-sandbox', id: sandbox });
     await port.close();
+    await daemon?.close();
     clearTimeout(deadline);
     if (kind === 'docker') await new Dockerode().getImage(image).remove({ force: true });
     rmSync(dir, { recursive: true });

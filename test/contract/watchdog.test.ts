@@ -5,11 +5,12 @@ import { EventEmitter, once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { probeDocker } from '../../runtime/ports/docker.ts';
 import { isAlive, sessionOf } from '../../runtime/ports/proc.ts';
 import { createWatchdog, watchdogDir } from '../../runtime/ports/watchdog.ts';
 import { containerIdsIn, scanProcesses } from '../../runtime/ports/watchdog/processes.ts';
 import { readHeartbeat, readRecord, writeRecord } from '../../runtime/ports/watchdog/records.ts';
+import { needingContainerd } from '../containerd.ts';
+import { needingDocker } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { withRuntime } from './runtime-client.ts';
 
@@ -47,11 +48,12 @@ function withGuardedPod(runtime, body) {
   });
 }
 
-const hasDocker = process.getuid() === 0 && await probeDocker() !== null;
-if (!hasDocker) console.log('SKIP the watchdog on Docker: it needs root and an engine');
+const isRoot = process.getuid() === 0;
+if (!isRoot) console.log('SKIP the watchdog on Docker: it needs root');
+const registers = { process: test, docker: isRoot ? await needingDocker(test) : test.skip, containerd: needingContainerd(test) };
 
-for (const runtime of hasDocker ? ['process', 'docker'] : ['process']) {
-  test(`${runtime}: after kill -9 of peer and watchdog, the pod still dies and a late start fails`, () =>
+for (const [runtime, register] of Object.entries(registers)) {
+  register(`${runtime}: after kill -9 of peer and watchdog, the pod still dies and a late start fails`, () =>
     withGuardedPod(runtime, async ({ create, call, port, guard, runs, watchdog, expire, killed }) => {
       const late = await create({ command });
       assert.is(await guard({ containers: [late] }), null);
