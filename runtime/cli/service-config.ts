@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
+import { isNode } from 'yaml';
 import { applyConfig, parseConfig, readConfig, takesList, withAbsolutePath } from './config-file.ts';
 import type { Config } from './config-file.ts';
 import { servicePaths } from './service-unit.ts';
@@ -28,7 +29,10 @@ export function withArguments(config: Config, given: Arguments): string {
   const document = config.document.clone();
   for (const [option, typed] of given) {
     const args = typed.map((arg) => withAbsolutePath(option, arg, '.'));
-    document.set(option.name(), takesList(option) && args.length > 1 ? args : args.at(-1));
+    const node = document.createNode(takesList(option) && args.length > 1 ? args : args.at(-1));
+    const previous = document.get(option.name(), true);
+    if (isNode(previous)) node.comment = previous.comment ?? null;
+    document.set(option.name(), node);
   }
   return document.toString({ lineWidth: 0, defaultKeyType: 'PLAIN', defaultStringType: 'QUOTE_DOUBLE' });
 }

@@ -3,6 +3,7 @@
 
 import { existsSync, lstatSync, readdirSync, realpathSync, rmSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { readSettings } from '../settings.ts';
 import { agreed } from './ask.ts';
@@ -17,6 +18,10 @@ export interface UninstallFlags {
   readonly deleteVolumes?: boolean;
   readonly yes?: boolean;
 }
+
+/** Enough for another member to catch up and take over this one's vote. */
+const leaveTimeoutMs = 120_000;
+const leavePollMs = 200;
 
 export async function uninstall(flags: UninstallFlags): Promise<void> {
   requireSystemd();
@@ -47,12 +52,22 @@ async function removeData(dir: string, { deleteVolumes = false, yes = false }: U
   }
   if (!yes) await agreed('uninstall');
 
-  if (status !== null && !isLast) console.log((await askPeer<{ message: string }>(dir, 'POST', 'leave', {})).message);
+  if (status !== null && !isLast) await leaveCluster(dir);
   await stopService();
   useServiceEnvironment();
   if (existsSync(dir)) await removePeer(realpathSync(dir), deleteVolumes);
   for (const path of [servicePaths.config, servicePaths.environment]) rmSync(path, { force: true });
   for (const path of [join(dir, 'volumes'), dir, dirname(servicePaths.config)]) removeIfEmpty(path);
+}
+
+/** The API only accepts the request. Stopping a voter before its removal commits could cost the quorum. */
+async function leaveCluster(dir: string): Promise<void> {
+  console.log((await askPeer<{ message: string }>(dir, 'POST', 'leave', {})).message);
+  const timeout = AbortSignal.timeout(leaveTimeoutMs);
+  while (readSettings(dir)?.membership !== 'left') {
+    if (timeout.aborted) throw new Error('the peer has not left its cluster yet; check `shoal status` and try again');
+    await sleep(leavePollMs);
+  }
 }
 
 async function askPeer<T>(dir: string, method: string, route: string, body?: unknown): Promise<T> {
