@@ -42,10 +42,14 @@ export function applyConfig(command: Command, { entries }: Config): void {
 
 export function parseConfig(text: string, path: string, options: readonly Option[]): Config {
   const lineCounter = new LineCounter();
-  const errorAt = (offset: number, message: string): Error =>
-    new WrongCall(`${path}:${lineCounter.linePos(offset).line}: ${message}`);
-  const documents = [...parseAllDocuments(text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n'),
-    { schema: 'failsafe', lineCounter, prettyErrors: false })];
+  const source = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
+  function errorAt(offset: number, message: string): Error {
+    const { line } = lineCounter.linePos(offset);
+    const hint = source.split('\n')[line - 1]?.includes('\u00A0') ? ' (this line has a no-break space; retype it)' : '';
+    return new WrongCall(`${path}:${line}: ${message}${hint}`);
+  }
+
+  const documents = [...parseAllDocuments(source, { schema: 'failsafe', lineCounter, prettyErrors: false })];
   const [syntax] = documents.flatMap(({ errors }) => errors);
   if (syntax !== undefined) throw errorAt(syntax.pos[0], syntax.message);
   const [document, second] = documents.filter(({ contents }) => !isBlank(contents));

@@ -59,6 +59,7 @@ test('errors name the file, the line and the nearest key', () => {
     ['api-port: [1, 2]', 'invalid api-port: Expected a single value.'],
     ['runtime: rkt', 'invalid runtime: Allowed choices are auto, docker.'],
     ['fast: maybe', 'invalid fast: Expected true or false.'],
+    ['\u00A0fast: yes', 'unknown key "\u00A0fast"; the nearest is "fast" (this line has a no-break space; retype it)'],
     ['name: b', 'Map keys must be unique'],
     ['---\nname: b', 'expected one YAML document; remove this separator'],
   ]) assert.throws(() => parse(`name: a\n${line}`), ({ message }) => message === `/etc/c.yaml:2: ${expected}`, line);
