@@ -38,9 +38,10 @@ export async function examine(dir: string, settings: Settings, member: string | 
   ];
   const findings = await Promise.all([
     checkEngine(dir, settings), checkCgroups(localHost), ...network, checkPorts(dir, settings),
-    member === undefined ? [] : checkMember(member), checkClock(localHost), checkDisk(dir),
+    member === undefined ? [] : checkMember(member), checkClock(localHost),
   ]);
-  return findings.flat();
+  // The disk check blocks the event loop, so on a slow disk it would make the others time out.
+  return [...findings.flat(), checkDisk(dir)];
 }
 
 async function checkPorts(dir: string, { listen, apiHosts, apiPort }: Settings): Promise<Finding[]> {

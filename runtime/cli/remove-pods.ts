@@ -1,6 +1,6 @@
 // Stops and removes every container that the peer of a directory owns, the peer itself being down.
 
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSettings } from '../settings.ts';
 import type { ContainersEvent, RuntimeCall } from '../../cluster/ports.ts';
@@ -10,6 +10,7 @@ import { removeTable, tableName } from '../ports/nftables.ts';
 import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
 import { removePodVolumes } from '../ports/volumes.ts';
 import type { RuntimeChoice, Settings } from '../settings.ts';
+import { watchdogDir } from '../ports/watchdog.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
 export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
@@ -44,6 +45,8 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   }
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
+  // Without its records, the fencing watchdog exits.
+  if (isClean) rmSync(watchdogDir(join(dir, 'runtime'), owner), { recursive: true, force: true, maxRetries: 3 });
   if (containers.name === 'containerd') {
     const { removeLeftovers } = await import('../ports/containerd/leftovers.ts');
     await removeLeftovers(settings.runtimeEndpoint, () => false);

@@ -3,6 +3,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { findEngine, otherSockets } from '../ports/docker/discovery.ts';
+import { usesContainerd } from '../settings.ts';
 import type { Settings } from '../settings.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -10,14 +11,24 @@ import { localHost } from './host.ts';
 
 const { ok, warn, fail } = findingsOf('engine');
 
-export async function checkEngine(dir: string, settings: Settings): Promise<Finding> {
+export async function checkEngine(dir: string, settings: Settings): Promise<Finding | Finding[]> {
   const { runtime, engine } = settings;
   if (runtime === 'process') return ok('none needed: pods run as processes');
+  if (usesContainerd(settings)) return checkCri(settings.runtimeEndpoint);
   const found = await findEngine(dockerSockets(dir, engine !== null));
   if ('version' in found) return ok(`Docker ${found.version}`);
   const fix = 'install Docker and run `systemctl enable --now docker`, set DOCKER_HOST, or use --runtime containerd';
   if (runtime === 'docker' || engine !== null) return fail(found.problem, fix);
   return warn(`${found.problem}, so pods would run as processes, without isolation`, fix);
+}
+
+async function checkCri(socket: string | undefined): Promise<Finding[]> {
+  const { version, problems } = await (await import('../ports/containerd/check.ts')).checkContainerd(socket);
+  if (problems.length === 0) return [ok(`containerd ${version}`)];
+  return problems.map((problem) => {
+    const [message = '', ...fix] = problem.split('; ');
+    return fail(message, fix.join('; '));
+  });
 }
 
 /** Those that `selectEngine` would try. */

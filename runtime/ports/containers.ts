@@ -15,6 +15,7 @@ import type { RuntimeStorage } from './pressure.ts';
 import { dockerStorage, processStorage } from './runtime-storage.ts';
 import { containerdPrefix, usesContainerd } from '../settings.ts';
 import { label } from './docker/facts.ts';
+import { atLevel } from '../logging.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -94,7 +95,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
   const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
   const engine = found?.version ?? (choice === 'process' ? null : options.engine);
   if (engine !== null) {
-    log(found !== null ? `containers run in Docker ${engine}`
+    atLevel(log, found === null ? 'warn' : 'info')(found !== null ? `containers run in Docker ${engine}`
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
@@ -104,7 +105,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
   if (choice === 'docker') {
     throw new Error(`no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process (${problem})`);
   }
-  log(`containers run as processes of this machine (no Docker engine is used: ${problem}); `
+  atLevel(log, 'warn')(`containers run as processes of this machine (no Docker engine is used: ${problem}); `
     + 'they are not isolated from it');
   if (process.env['SYSTEMD_EXEC_PID'] === String(process.pid)) {
     log('under systemd, these pods outlive the peer only with KillMode=process, as in examples/shoal.service');

@@ -39,7 +39,7 @@ async function keepListening(protocol: string, serve: Serve, options: ListenerOp
       const { code } = error as NodeJS.ErrnoException;
       if (!signal.aborted && code !== reported) {
         const advice = code === 'EADDRINUSE' ? '; make the other DNS server on this host skip that address' : '';
-        log(`can't serve DNS on ${where}: ${code}${advice}; retrying`);
+        log(`warning: can't serve DNS on ${where}: ${code}${advice}; retrying`);
       }
       reported = code;
     }
