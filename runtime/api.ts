@@ -63,7 +63,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     issuedAtMs = -Infinity;
     work = work.then(issue).then(serving.resolve, (error: unknown) => {
       serving.reject(error);
-      if (listening) log(`can't renew the certificates: ${String(error)}; retrying in a minute`);
+      if (listening) log(`warning: can't renew the certificates: ${String(error)}; retrying in a minute`);
     });
   }
 
@@ -103,7 +103,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     try {
       if (JSON.stringify(contexts()) !== savedContexts) saveKubeconfig();
     } catch (error) {
-      log(`can't update the members in the kubeconfig: ${String(error)}`);
+      log(`warning: can't update the members in the kubeconfig: ${String(error)}`);
     }
   }, contextsMs).unref();
 

@@ -11,6 +11,8 @@ import { releaseHostTraffic } from '../ports/podnetwork/cleanup.ts';
 import { removePodVolumes } from '../ports/volumes.ts';
 import type { RuntimeChoice, Settings } from '../settings.ts';
 import { watchdogDir } from '../ports/watchdog.ts';
+import { readHeartbeat } from '../ports/watchdog/records.ts';
+import { isAlive, send } from '../ports/proc.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
 export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
@@ -45,8 +47,7 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   }
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
-  // Without its records, the fencing watchdog exits.
-  if (isClean) rmSync(watchdogDir(join(dir, 'runtime'), owner), { recursive: true, force: true, maxRetries: 3 });
+  if (isClean) removeWatchdog(watchdogDir(join(dir, 'runtime'), owner));
   if (containers.name === 'containerd') {
     const { removeLeftovers } = await import('../ports/containerd/leftovers.ts');
     await removeLeftovers(settings.runtimeEndpoint, () => false);
@@ -58,6 +59,13 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
 function runtimeInUse({ runtime, engine }: Settings): RuntimeChoice {
   if (engine !== null) return 'auto';
   return runtime === 'containerd' ? 'process' : runtime;
+}
+
+/** Left alone, the fencing watchdog would run until the leases of the removed pods expire. */
+function removeWatchdog(dir: string): void {
+  const watchdog = readHeartbeat(dir)?.watchdog;
+  if (watchdog !== undefined && isAlive(watchdog)) send(watchdog.pid, 'SIGTERM');
+  rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
 }
 
 /** The routes of a peer that is down. */

@@ -91,7 +91,7 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   return {
     ...port,
     name: 'docker',
-    files: engineFiles(docker),
+    files: engineFiles(docker, options.owner),
     async close() {
       closed = true;
       closeStreams();

@@ -62,6 +62,7 @@ export async function removePodVolumes(options: NodeStorageOptions): Promise<boo
     await tearDownPod(storage, pod)
       .catch((error: Error) => options.log(`can't remove the volumes of pod ${pod}: ${error.message}`));
   }
+  await storage.removeProbes().catch((error: Error) => options.log(`can't remove temporary files: ${error.message}`));
   return (await listPods(storage)).length === 0;
 }
 

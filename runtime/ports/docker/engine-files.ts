@@ -15,12 +15,16 @@ import { load } from './images.ts';
 import { bindMount } from './mounts.ts';
 
 const target = '/mnt';
+/** Its value is the PeerId. With the owner label, these containers would be listed as parts of pods. */
+const scratchLabel = 'shoal.dev/scratch';
 
-export function engineFiles(docker: Dockerode): EngineFiles {
+export function engineFiles(docker: Dockerode, owner = ''): EngineFiles {
+  const Labels = { [scratchLabel]: owner };
+
   async function withMount(source: string, use: (container: Dockerode.Container) => Promise<unknown>): Promise<void> {
     await load(docker, sandboxImage);
     const container = await docker.createContainer({
-      Image: sandboxImage.name,
+      Image: sandboxImage.name, Labels,
       HostConfig: { NetworkMode: 'none', Mounts: [bindMount({ source, target, readOnly: false })] },
     });
     await use(container).finally(() => container.remove({ force: true }));
@@ -37,6 +41,10 @@ export function engineFiles(docker: Dockerode): EngineFiles {
         throw error;
       }
     },
+    async removeScratch() {
+      const found = await docker.listContainers({ all: true, filters: { label: [`${scratchLabel}=${owner}`] } });
+      for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
+    },
     async erase(path) {
       // Copying a file over a directory makes the engine delete the directory first.
       const archive = pack();
@@ -47,7 +55,7 @@ export function engineFiles(docker: Dockerode): EngineFiles {
       await unlink(path);
     },
     async unpack(image, path) {
-      const source = await docker.createContainer({ Image: image, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
+      const source = await docker.createContainer({ Image: image, Labels, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
       await withMount(path, (container) => copyRoot(source, container))
         .finally(() => source.remove({ force: true, v: true }));
     },

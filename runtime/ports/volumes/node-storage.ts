@@ -23,6 +23,8 @@ export interface EngineFiles {
   erase(path: string): Promise<void>;
   /** Copies the files of an image that the engine has into an empty directory. */
   unpack?(image: string, path: string): Promise<void>;
+  /** Removes what these operations leave behind if the peer dies during one. */
+  removeScratch?(): Promise<void>;
 }
 
 export interface NodeStorage {
@@ -34,6 +36,8 @@ export interface NodeStorage {
   /** The pod's private directory on one of the host's tmpfs mounts, or null if none is usable. */
   createMemory(pod: string): Promise<string | null>;
   findMemory(pod: string): Promise<string | null>;
+  /** Cleans up after a peer that died while it probed the engine. */
+  removeProbes(): Promise<void>;
   warnOnce(line: string): void;
 }
 
@@ -93,6 +97,16 @@ export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): NodeS
     async createMemory(pod) {
       const root = await sharedTmpfs();
       return root === null ? null : await findMemory(pod) ?? mkdtemp(join(root, podPrefix(pod)));
+    },
+    async removeProbes() {
+      await engine?.removeScratch?.();
+      await unmountWithin(join(pods, '.probe'));
+      for (const root of [dir, ...await tmpfsMounts()]) {
+        const prefix = root === dir ? '.probe' : `${memoryPrefix}.probe`;
+        for (const name of (await readdir(root)).filter((each) => each.startsWith(prefix))) {
+          await ignoring(['ENOENT', 'ENOTDIR', 'ENOTEMPTY', 'EPERM'], rmdir(join(root, name)));
+        }
+      }
     },
     warnOnce(line) {
       if (!warned.has(line)) log(line);
