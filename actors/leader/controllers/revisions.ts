@@ -1,7 +1,7 @@
 // The template history of a StatefulSet or DaemonSet, in the form that `kubectl rollout history` and `undo` read.
 
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
-import { sameContent } from '../../../cluster/canonical.ts';
+import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
@@ -68,8 +68,10 @@ function newRevision(
     ...annotations === undefined ? {} : { annotations },
     ownerReferences: [ownerReference(owner)],
   };
+  // kubectl finds the current revision by comparing bytes with Go's encoding, which sorts the keys.
+  const data: unknown = JSON.parse(canonicalText(patchOf(owner)));
   return newborn(
-    { apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, revision: number, data: patchOf(owner) },
+    { apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, revision: number, data },
     { uid: context.newUid(), nowWallMs: context.nowWallMs },
   );
 }
