@@ -1,4 +1,4 @@
-// Conformance tests that are newer than the official suite we can build, or that name outside hosts, rewritten for
+// Conformance tests that are newer than the official suite we can build, or that it can't run, rewritten for
 // one simulated cluster. Each has a namespace of its own, and all requests go to a follower.
 
 import { isDeepStrictEqual } from 'node:util';
@@ -137,6 +137,22 @@ test('a stuck rollout scales in proportion, and a newer template takes over from
   expectReady(7);
 });
 
+test('[sig-apps] Daemon set should update pod when spec was updated and update strategy is RollingUpdate', () => {
+  const path = runWorkload('daemonsets'), hashOf = ({ metadata }) => metadata.labels['controller-revision-hash'];
+  ok('PATCH', path, { spec: { template: { spec: podSpec({ image: 'shoal/app:2' }) } } });
+  scene.until('the rollout', () => {
+    assert.ok(pods().filter(isReady).length >= 2, 'at most one pod is unavailable');
+    return pods().filter((pod) => isReady(pod) && pod.spec.containers[0].image === 'shoal/app:2').length === 3;
+  }, 60_000);
+  const latest = get(`/apis/apps/v1/namespaces/${namespace}/controllerrevisions`).items.find(({ revision }) => revision === 2);
+  assert.equal(pods().map(hashOf), Array(3).fill(hashOf(latest)));
+  // Clients compare these bytes. The layout is what Kubernetes 1.34.3 writes.
+  assert.is(JSON.stringify(latest.data), '{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"web"}},'
+    + '"spec":{"containers":[{"image":"shoal/app:2","imagePullPolicy":"IfNotPresent","name":"app","resources":{},'
+    + '"terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File"}],"dnsPolicy":"ClusterFirst",'
+    + '"restartPolicy":"Always","schedulerName":"default-scheduler","securityContext":{},"terminationGracePeriodSeconds":30}}}}');
+});
+
 test('[sig-apps] Daemon set should rollback without unnecessary restarts', () => {
   const path = runWorkload('daemonsets'), { template } = get(path).spec, before = pods().map(({ metadata }) => metadata.uid);
   ok('PATCH', path, { spec: { template: brokenTemplate } });
@@ -166,7 +182,8 @@ test('[sig-network] EndpointsController should create Endpoints for Pods matchin
   }
   create('services', 's', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'http' }] } });
   expectReady(2);
-  const endpoints = () => get('endpoints/s').subsets?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`).sort();
+  const endpoints = () => get('endpoints').items[0]?.subsets
+    ?.map(({ addresses, ports }) => `${ports[0].port} ${addresses?.[0].ip}`).sort();
   eventually(endpoints, pods().map(({ status }, i) => `${3000 + i} ${status.podIP}`));
 });
 

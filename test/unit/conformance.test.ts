@@ -7,7 +7,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { idleWarnings } from '../../cluster/api/resources/unsupported.ts';
 import { resourceTable } from '../../cluster/api/routing/builtin.ts';
-import { citedIn } from '../conformance/cited.ts';
+import { citations, citedIn } from '../conformance/cited.ts';
+import { exceptions } from '../conformance/exceptions.ts';
 import { conformanceTests, keyOf, sigOf } from '../conformance/names.ts';
 import { readResults, saveResult } from '../conformance/record.ts';
 import { focusOf, reportsIn } from '../conformance/suite.ts';
@@ -90,6 +91,19 @@ test('a rerun replaces only its own results', () => {
 });
 
 const page = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
+
+test('every test has an official pass or an own test, and the docs count them separately', () => {
+  const tests = conformanceTests(), { follower } = readResults(), docs = page('conformance');
+  const { files } = citations(tests.map(({ name }) => keyOf(name)));
+  for (const [tier, ofTier] of [...Map.groupBy(tests, (each) => each.tier), ['All', tests]]) {
+    const { passed = [], excepted = [], newer = [], ...failures } = Object.groupBy(ofTier.map(({ name }) => keyOf(name)),
+      (key) => follower[key]?.verdict ?? (exceptions.has(key) ? 'excepted' : 'newer'));
+    assert.equal(Object.values(failures), []);
+    assert.equal([...excepted, ...newer].filter((key) => !files.has(key)), []);
+    assert.match(docs, `| ${[tier, ofTier.length, passed.length, excepted.length, newer.length].join(' | ')} |`);
+  }
+  for (const key of exceptions.keys()) assert.match(docs, `| ${key} |`);
+});
 
 test('every served kind has an effect, or is warned about and listed as unsupported', () => {
   const actedOn = `APIService Binding CertificateSigningRequest ClusterRole ClusterRoleBinding ConfigMap ControllerRevision
