@@ -45,7 +45,6 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   } else if (found.type === 'runtime-failed') {
     log(`its containers can't be listed: ${found.failure.message}`);
   }
-  if (isClean) rmSync(watchdogDir(join(dir, 'runtime'), owner), { recursive: true, force: true, maxRetries: 3 });
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
   if (isClean) removeWatchdog(watchdogDir(join(dir, 'runtime'), owner));
