@@ -13,6 +13,8 @@ export const containerdLimits = {
   settleTimeoutMs: 20_000,
   /** Time for containerd to announce the process of an exec. The next exec in that container waits this long at most. */
   execStartMs: 10_000,
+  /** Time for the status of an exec that has exited. After it, the code in the exit event is used. */
+  execStatusMs: 1_000,
   /** Size of the status that ends a stream. */
   streamStatusBytesMax: 16 * 1024,
   /** Interval between checks of the logs' sizes. A log can exceed its limit by what is written in this time. */

@@ -52,10 +52,10 @@ engineContract(it);
 const textOf = ({ events }, name) =>
   Buffer.concat(events.filter((event) => (event.stream ?? event.flow) === name && event.data).map(({ data }) => data)).toString();
 
-async function runFlow(harness, target, input) {
+async function runFlow(harness, target, ...inputs) {
   const flow = `flow-${harness.events.length}`;
   harness.port().openFlow(flow, target, 1e6);
-  if (input) harness.port().flowInput(flow, { type: 'data', data: Buffer.from(input) });
+  for (const input of inputs) harness.port().flowInput(flow, { type: 'data', data: Buffer.from(input) });
   await harness.until(flow, () => harness.events.some((event) => event.flow === flow && event.type === 'flow-end'));
   return textOf(harness, flow).trim();
 }
@@ -90,6 +90,14 @@ it('a container shares the processes of the host, its pod or another container',
     assert.is((await exited(harness, id)).exitCode, 0, name);
   }
   assert.match(await makePod(harness, { runtimeHandler: 'kata' }).catch(String), /no runtime for .*kata.* is configured/);
+});
+
+it('an exec that leaves most of its input unread still ends', async (harness) => {
+  const container = await launch(harness, 'sleep 600');
+  const command = ['sh', '-c', 'head -c 5; sleep 0.3; exit 3'];
+  const target = { kind: 'exec', container, command, stdin: true, stdout: true, stderr: true, tty: false };
+  assert.is(await runFlow(harness, target, ...Array(64).fill('x'.repeat(32_768))), 'xxxxx');
+  assert.equal(harness.events.find(({ type }) => type === 'flow-end').end, { type: 'exited', code: 3 });
 });
 
 it("port-forward reaches a server on the pod's loopback", async (harness) => {

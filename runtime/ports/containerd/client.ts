@@ -22,6 +22,7 @@ export interface TaskEvent {
   /** The same id for the main process, and another for an exec. */
   readonly process: string;
   readonly pid: number;
+  readonly exitCode: number;
 }
 
 export interface CriClient {

@@ -6,8 +6,11 @@
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { isInside } from '../docker/flows.ts';
 import { createGuard } from '../flows/guard.ts';
+import type { TaskEvent } from './client.ts';
 
 export interface ExecProcess {
+  /** From containerd's event. It stays pending if that is missed. */
+  readonly exitCode: Promise<number>;
   /** It ended by itself. */
   exited(): void;
   /** It never started, or its connection broke. */
@@ -19,7 +22,9 @@ export class ExecProcesses {
   readonly #guard = createGuard();
   /** By container: settles once the last exec in line has started. */
   readonly #lines = new Map<string, Promise<unknown>>();
-  readonly #starting = new Map<string, (pid: number) => void>();
+  readonly #starting = new Map<string, (event: TaskEvent) => void>();
+  /** By the id of the exec. */
+  readonly #running = new Map<string, (exitCode: number) => void>();
 
   /** Resolves when it is the caller's turn to start an exec in the container. */
   async next(container: string): Promise<ExecProcess> {
@@ -37,15 +42,23 @@ export class ExecProcesses {
     });
     this.#lines.set(container, started);
     await previous;
-    this.#starting.set(container, announced.resolve);
+    const exit = Promise.withResolvers<number>();
+    let id = '';
+    this.#starting.set(container, ({ process, pid }) => {
+      id = process;
+      this.#running.set(id, exit.resolve);
+      announced.resolve(pid);
+    });
     timer = setTimeout(announced.resolve, containerdLimits.execStartMs, null);
 
     const release = (kills: boolean): void => void started.then((pid) => {
+      this.#running.delete(id);
       if (pid === null) return;
       if (kills && isInside(pid, container)) this.#guard.kill(pid);
       else this.#guard.remove(pid);
     });
     return {
+      exitCode: exit.promise,
       exited: () => release(false),
       kill: () => release(true),
       failed() {
@@ -55,8 +68,12 @@ export class ExecProcesses {
     };
   }
 
-  announce(container: string, pid: number): void {
-    this.#starting.get(container)?.(pid);
+  announceStart(event: TaskEvent): void {
+    this.#starting.get(event.container)?.(event);
+  }
+
+  announceExit(id: string, exitCode: number): void {
+    this.#running.get(id)?.(exitCode);
   }
 
   /** Kills all processes, including those that are just starting. */

@@ -1,7 +1,9 @@
 // Exec, attach and port-forward through containerd's streaming server.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { failedFlow } from '../../../cluster/flow.ts';
 import type { FlowEnd, FlowTarget } from '../../../cluster/flow.ts';
+import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { connectionFlow, reach } from '../flows/dial.ts';
 import type { OpenFlow } from '../flows/dial.ts';
@@ -31,11 +33,18 @@ async function execute({ cri, execs }: Watched, opening: Opening, target: Target
   try {
     const { url } = await cri.call('Exec', request);
     if (opening.closed) throw new Error('the client has gone away');
+    let announcedEnd: FlowEnd | null = null;
     const flow = await streamFlow(opening, commandStreams(url, request), (status) => {
-      const end = endOfCommand(status);
+      const end = announcedEnd ?? endOfCommand(status);
       if (end.type === 'exited') program.exited();
       else program.failed();
       return end;
+    });
+    // containerd 1.6 never sends the status of a program that has left much of its input unread.
+    void Promise.all([program.exitCode, flow.outputEnded]).then(async ([code]) => {
+      await sleep(containerdLimits.execStatusMs, undefined, { ref: false });
+      announcedEnd = { type: 'exited', code };
+      flow.hangUp();
     });
     return {
       ...flow,

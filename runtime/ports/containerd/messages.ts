@@ -131,10 +131,10 @@ export const imageService = {
 } as const;
 
 export const subscription = { filters: [1, 'string', 'repeated'] } as const;
-/** The events that Shoal subscribes to all start with these fields, or with the first of them. */
+/** The events that Shoal subscribes to all start with one or more of these fields. */
 export const eventEnvelope = {
   topic: [3, 'string'],
-  event: [4, { body: [2, { container: [1, 'string'], process: [2, 'string'], pid: [3, 'int64'] }] }],
+  event: [4, { body: [2, { container: [1, 'string'], process: [2, 'string'], pid: [3, 'int64'], exitCode: [4, 'int64'] }] }],
 } as const;
 
 export type Sandbox = Decoded<typeof sandbox>;

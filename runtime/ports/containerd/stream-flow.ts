@@ -23,10 +23,17 @@ export interface StreamRequest {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+export interface StreamFlow extends OpenFlow {
+  /** Resolves once the server has ended stdout and stderr. */
+  readonly outputEnded: Promise<unknown>;
+  /** Ends the flow without waiting for the server's status. */
+  hangUp(): void;
+}
+
 /** `endOf` gets what the server wrote to the error stream. It is not called for a flow that the client has closed. */
 export async function streamFlow(
   opening: Opening, request: StreamRequest, endOf: (status: string) => FlowEnd,
-): Promise<OpenFlow> {
+): Promise<StreamFlow> {
   const { streams, headers } = request;
   const socket = await upgrade(request);
   const outlet = outletOf(opening, socket);
@@ -34,6 +41,8 @@ export async function streamFlow(
   // A client's streams have odd ids.
   const idOf = (type: string): number => 2 * streams.indexOf(type) + 1;
   const typeOf = (id: number): string | undefined => streams[(id - 1) / 2];
+  const outputs = new Map(['stdout', 'stderr'].filter((type) => streams.includes(type))
+    .map((type) => [idOf(type), Promise.withResolvers<void>()]));
   let input = streams.find((type) => type === 'stdin' || type === 'data');
   let status = Buffer.alloc(0);
 
@@ -44,6 +53,7 @@ export async function streamFlow(
     if (frame.type === 'data') {
       if (type !== 'error') outlet.push(type === 'stderr' ? 'stderr' : 'stdout', frame.data);
       else if (status.length < containerdLimits.streamStatusBytesMax) status = Buffer.concat([status, frame.data]);
+      if (frame.fin) outputs.get(frame.stream)?.resolve();
     }
     // The server ends the error stream after all output.
     if (type === 'error' && (frame.type === 'rst-stream' || frame.fin)) socket.destroy();
@@ -61,6 +71,8 @@ export async function streamFlow(
     synStream(idOf(streamtype), headerBlock({ ...headers, streamtype }, index === 0)))));
 
   return {
+    outputEnded: Promise.all([...outputs.values()].map(({ promise }) => promise)),
+    hangUp: () => void socket.destroy(),
     input(given) {
       if (given.type === 'resize') {
         const size = Buffer.from(JSON.stringify({ Width: given.columns, Height: given.rows }));

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
 import { whyUnreachable } from './check.ts';
-import { nullIfGone, settles } from './client.ts';
+import { settles } from './client.ts';
 import type { CriClient, TaskEvent } from './client.ts';
 import type { Containers } from './containers.ts';
 import type { ExecProcesses } from './exec-processes.ts';
@@ -27,17 +27,17 @@ export interface Watched {
 export async function watchContainerd(
   { cri, sandboxes, containers, logs, execs }: Watched, deliver: (event: ContainersEvent) => void, signal: AbortSignal,
 ): Promise<void> {
-  /** False while CRI doesn't know of the exit yet. */
+  /** False while CRI doesn't know of the exit yet. Rejects if the container is gone or another peer's. */
   async function reportExit(id: string): Promise<boolean> {
-    const container = await nullIfGone(containers.get(id));
-    if (container !== null) {
-      if (container.state !== containerState.exited) return false;
-      deliver({ type: 'container-changed', container: await containers.factOf(container) });
+    const [sandbox] = await sandboxes.list(id);
+    if (sandbox !== undefined) {
+      if (sandbox.state === sandboxReady) return false;
+      deliver({ type: 'sandbox-changed', sandbox: sandboxes.factOf(sandbox) });
       return true;
     }
-    const sandbox = await nullIfGone(sandboxes.get(id));
-    if (sandbox?.state === sandboxReady) return false;
-    if (sandbox !== null) deliver({ type: 'sandbox-changed', sandbox: sandboxes.factOf(sandbox) });
+    const container = await containers.get(id);
+    if (container.state !== containerState.exited) return false;
+    deliver({ type: 'container-changed', container: await containers.factOf(container) });
     return true;
   }
 
@@ -50,11 +50,12 @@ export async function watchContainerd(
 
   const poll = (report: () => Promise<boolean>): void => void settles(report).catch(() => undefined);
   const handlers: Record<string, (event: TaskEvent) => void> = {
-    '/tasks/exit'({ container, process }) {
+    '/tasks/exit'({ container, process, exitCode }) {
       if (process === container) poll(() => reportExit(container));
+      else execs.announceExit(process, exitCode);
     },
     '/tasks/oom': ({ container }) => poll(() => reportOomKill(container)),
-    '/tasks/exec-started': ({ container, pid }) => execs.announce(container, pid),
+    '/tasks/exec-started': (event) => execs.announceStart(event),
     '/containers/delete': ({ container }) => logs.end(container),
   };
 
