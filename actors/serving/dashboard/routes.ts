@@ -33,6 +33,8 @@ export interface DashboardSources {
 type Respond = (response: ApiResponse) => void;
 
 const prefix = '/shoal/v1/dashboard/';
+/** The ids of a pod's actors start with KIND/NAMESPACE/NAME/. */
+const podActorKinds = ['pod', 'container', 'volumes', 'resize'];
 /** The actors of a node whose ids name no object. */
 const nodeAgents = ['peer', 'kubelet', 'service-routes', 'pod-network', 'eviction/'];
 
@@ -101,7 +103,7 @@ export function createDashboardRoutes(
     const pod = get<Pod>(core.state, objectKey(resources.pods, namespace, name));
     if (pod === null) return respond(failure(404, 'NotFound', `pods "${name}" not found`));
     if (!pod.spec.nodeName) return respond(failure(404, 'NotFound', 'the pod has no actor until it is scheduled'));
-    actorsOn(pod.spec.nodeName, ['pod', 'container', 'volumes'].map((kind) => `${kind}/${namespace}/${name}/`), respond);
+    actorsOn(pod.spec.nodeName, podActorKinds.map((kind) => `${kind}/${namespace}/${name}/`), respond);
   }
 
   function nodeLifecycle(name: string, respond: Respond): void {

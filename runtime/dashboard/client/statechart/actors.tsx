@@ -73,7 +73,7 @@ function labelOf({ id, child, machine }: ActorView): string {
     return [container ?? kind, purpose, machine].filter(Boolean).join(' ');
   }
   switch (kind) {
-    case 'pod': case 'volumes': case 'nodes': return machine;
+    case 'pod': case 'volumes': case 'resize': case 'nodes': return machine;
     case 'container': return `container ${container}`;
     case 'controllers': return name;
     default: return id;
