@@ -15,7 +15,8 @@ const pathOf = (plural, object) => `${collectionOf(plural, object)}/${object.met
 export async function openMirror(kubeconfig) {
   const client = await connect(kubeconfig), view = createView(), run = randomUUID().slice(0, 8);
   const created = { pods: [], nodes: [], namespaces: [] };
-  const see = (plural, object, type = 'MODIFIED') => updateView(view, { type, key: keyOf(resources[plural], object), object });
+  const see = (plural, object, type = 'MODIFIED') =>
+    updateView(view, { type, key: keyOf(resources[plural], object), object });
 
   async function call(method, path, sent) {
     const headers = method === 'PATCH' ? { 'content-type': 'application/merge-patch+json' } : {};
@@ -71,7 +72,8 @@ export async function openMirror(kubeconfig) {
     const name = `${metadata.name}-barrier`, labels = { [ownLabel]: name };
     await addNode({ apiVersion, kind, status, metadata: { name, labels }, spec: {} });
     const spec = { nodeSelector: labels, containers: [{ name: 'main', image: 'shoal.dev/none:1' }] };
-    await schedule({ apiVersion, kind: 'Pod', metadata: { name, namespace: namespaces[0] }, spec }, (pod) => pod.spec.nodeName);
+    const pod = { apiVersion, kind: 'Pod', metadata: { name, namespace: namespaces[0] }, spec };
+    await schedule(pod, (seen) => seen.spec.nodeName !== undefined);
   }
 
   for (const plural of Object.keys(created)) {
