@@ -15,7 +15,8 @@ export interface ExecProcess {
   exited(): void;
   /** It never started, or its connection broke. */
   failed(): void;
-  kill(): void;
+  /** Waits for it to start first. */
+  kill(): Promise<void>;
 }
 
 export class ExecProcesses {
@@ -51,7 +52,7 @@ export class ExecProcesses {
     });
     timer = setTimeout(announced.resolve, containerdLimits.execStartMs, null);
 
-    const release = (kills: boolean): void => void started.then((pid) => {
+    const release = (kills: boolean): Promise<void> => started.then((pid) => {
       this.#running.delete(id);
       if (pid === null) return;
       if (kills && isInside(pid, container)) this.#guard.kill(pid);
@@ -59,11 +60,11 @@ export class ExecProcesses {
     });
     return {
       exitCode: exit.promise,
-      exited: () => release(false),
+      exited: () => void release(false),
       kill: () => release(true),
       failed() {
         announced.resolve(null);
-        release(true);
+        void release(true);
       },
     };
   }

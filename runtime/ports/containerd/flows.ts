@@ -49,8 +49,9 @@ async function execute({ cri, execs }: Watched, opening: Opening, target: Target
     return {
       ...flow,
       close() {
-        flow.close();
-        program.kill();
+        // containerd 2 cancels an exec whose connection closes. If it is still starting, its container can get stuck.
+        flow.mute();
+        void program.kill().then(() => sleep(containerdLimits.execStatusMs, undefined, { ref: false })).then(flow.hangUp);
       },
     };
   } catch (error) {

@@ -28,9 +28,11 @@ export interface StreamFlow extends OpenFlow {
   readonly outputEnded: Promise<unknown>;
   /** Ends the flow without waiting for the server's status. */
   hangUp(): void;
+  /** Reports nothing more, but keeps the connection. */
+  mute(): void;
 }
 
-/** `endOf` gets what the server wrote to the error stream. It is not called for a flow that the client has closed. */
+/** `endOf` gets what the server wrote to the error stream. */
 export async function streamFlow(
   opening: Opening, request: StreamRequest, endOf: (status: string) => FlowEnd,
 ): Promise<StreamFlow> {
@@ -72,6 +74,10 @@ export async function streamFlow(
 
   return {
     outputEnded: Promise.all([...outputs.values()].map(({ promise }) => promise)),
+    mute() {
+      outlet.close();
+      socket.resume();
+    },
     hangUp: () => void socket.destroy(),
     input(given) {
       if (given.type === 'resize') {
@@ -88,7 +94,7 @@ export async function streamFlow(
     credit: (bytes) => outlet.credit(bytes),
     close() {
       outlet.close();
-      socket.off('close', onClose).destroy();
+      socket.destroy();
     },
   };
 }
