@@ -47,8 +47,11 @@ export async function streamFlow(
     .map((type) => [idOf(type), Promise.withResolvers<void>()]));
   let input = streams.find((type) => type === 'stdin' || type === 'data');
   let status = Buffer.alloc(0);
+  let unanswered = streams.length;
+  const accepted = Promise.withResolvers<void>();
 
   function receive(frame: Frame): void {
+    if (frame.type === 'syn-reply' && --unanswered === 0) accepted.resolve();
     if (frame.type === 'ping') socket.write(ping(frame.id));
     if (frame.type !== 'data' && frame.type !== 'rst-stream') return;
     const type = typeOf(frame.stream);
@@ -71,6 +74,9 @@ export async function streamFlow(
   });
   socket.write(Buffer.concat(streams.map((streamtype, index) =>
     synStream(idOf(streamtype), headerBlock({ ...headers, streamtype }, index === 0)))));
+  // If the connection closed before the server has answered, writes to these streams would block the container's output.
+  socket.once('close', () => accepted.resolve());
+  await accepted.promise;
 
   return {
     outputEnded: Promise.all([...outputs.values()].map(({ promise }) => promise)),
