@@ -106,8 +106,8 @@ function writeAtomically(path: string, text: string, mode: number): void {
 
 async function startService(dir: string, name: string): Promise<void> {
   const startedMs = Date.now();
-  await systemctl('daemon-reload');
   await systemctl('enable', '--no-reload', serviceName);
+  await systemctl('daemon-reload');
   await systemctl('restart', serviceName);
   const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
   while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
