@@ -4,7 +4,9 @@
 export function isDeeper(value: unknown, levels: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (levels === 0) return true;
-  for (const item of Array.isArray(value) ? value as readonly unknown[] : Object.values(value)) {
+  if (Array.isArray(value)) return value.some((item) => isDeeper(item, levels - 1));
+  for (const name in value) {
+    const item = (value as Readonly<Record<string, unknown>>)[name];
     if (typeof item === 'object' && item !== null && isDeeper(item, levels - 1)) return true;
   }
   return false;

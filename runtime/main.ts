@@ -150,7 +150,8 @@ export async function startPeer(dir: string, given: Settings,
   });
   events.open((event) => {
     peer.deliver(event);
-    api.observe(caughtUp);
+    // A request changes the state only through a later event.
+    if (event.type !== 'request') api.observe(caughtUp);
   });
   peer.start();
   api.observe(caughtUp);

@@ -206,9 +206,13 @@ export const releaseOf = ({ config }: Core): Release => config.release ?? thisRe
 
 const randomOf = (ports: Ports): Random => fromU32(() => ports.random.u32());
 
+const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+const hexOf = (word: number): string =>
+  `${hexBytes[word >>> 24]}${hexBytes[word >>> 16 & 255]}${hexBytes[word >>> 8 & 255]}${hexBytes[word & 255]}`;
+
 /** A UUID v4 from the random port. */
 export function uuid(random: Random): string {
-  const hex = Array.from({ length: 4 }, () => random.u32().toString(16).padStart(8, '0')).join('');
+  const hex = hexOf(random.u32()) + hexOf(random.u32()) + hexOf(random.u32()) + hexOf(random.u32());
   const variant = ((parseInt(hex[16] ?? '0', 16) & 3) | 8).toString(16);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${
     hex.slice(20)}`;

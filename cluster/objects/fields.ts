@@ -4,10 +4,12 @@
 // What always holds: nothing throws, whatever lies at the path; the object itself never changes.
 
 import type { KubeObject } from './types.ts';
+import { memoize } from '../memoize.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 const nothing: Fields = {};
+const stepsOf = memoize((path): readonly string[] => path.split('.'));
 
 /** The fields of a structure; none where it is no structure. */
 export function fieldsOf(value: unknown): Fields {
@@ -23,7 +25,7 @@ export function numbersOf(value: unknown): Readonly<Record<string, number>> {
 /** What lies at the path; undefined where there is nothing. */
 export function at(value: unknown, path: string): unknown {
   let found = value;
-  for (const step of path.split('.')) found = fieldsOf(found)[step];
+  for (const step of stepsOf(path)) found = fieldsOf(found)[step];
   return found;
 }
 
@@ -79,7 +81,7 @@ export function filled(object: KubeObject, defaults: Readonly<Record<string, unk
  * list, and past `?` only where there is something; what is missing without it counts as an empty structure.
  */
 export function eachAt(object: unknown, path: string, visit: (value: unknown, path: string) => void): void {
-  walk(object, path === '' ? [] : path.split('.'), '', visit);
+  walk(object, path === '' ? [] : stepsOf(path), '', visit);
 }
 
 function walk(

@@ -5,6 +5,7 @@
 
 import { limits } from '../limits.ts';
 import type { ResourceList } from './types.ts';
+import { memoize } from '../memoize.ts';
 
 export type QuantityFormat = 'decimal' | 'binary' | 'exponent';
 
@@ -27,7 +28,9 @@ const binaryNanosMax = (2n ** 63n - 1n) * nanosPerUnit;
 const exponentMax = 64;
 
 /** The quantity that `text` writes, or null for what is none. */
-export function parseQuantity(text: string): Quantity | null {
+export const parseQuantity: (text: string) => Quantity | null = memoize(readQuantity);
+
+function readQuantity(text: string): Quantity | null {
   if (text.length > limits.quantityLengthMax) return null;
   const match = pattern.exec(text.trim());
   if (match === null) return null;

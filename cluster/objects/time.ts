@@ -2,9 +2,14 @@
 
 import { limits } from '../limits.ts';
 
+/** Writes within one second all ask for the same text. */
+let last = { second: Number.NaN, text: '' };
+
 /** `2026-11-24T08:00:00Z` for a wall-clock time in milliseconds. */
 export function rfc3339(wallMs: number): string {
-  return new Date(Math.floor(wallMs / 1000) * 1000).toISOString().replace('.000Z', 'Z');
+  const second = Math.floor(wallMs / 1000);
+  if (second !== last.second) last = { second, text: new Date(second * 1000).toISOString().replace('.000Z', 'Z') };
+  return last.text;
 }
 
 /**

@@ -8,6 +8,7 @@ import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { parseFieldSelector } from '../../objects/selector.ts';
 import { nameError } from '../../objects/names.ts';
+import { pathSegments } from '../model/path.ts';
 
 export type Attributes = ResourceAttributes | PathAttributes;
 
@@ -54,11 +55,7 @@ export function attributesOf(asked: Asked, query: Query): Attributes {
 
 /** As `route` takes the path apart; null where it does not. */
 export function partsOf(path: string): string[] | null {
-  try {
-    return path.split('/').filter((part) => part !== '').map(decodeURIComponent);
-  } catch {
-    return null;
-  }
+  return pathSegments(path)?.slice() ?? null;
 }
 
 type Place = Pick<ResourceAttributes, 'resource' | 'subresource' | 'namespace' | 'name'>;

@@ -8,10 +8,11 @@
 
 import { limits } from '../../limits.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
+import { memoize } from '../../memoize.ts';
 
 export type Scalar = null | boolean | number | string;
 
-export const fieldElement = (name: string): string => `f:${name}`;
+export const fieldElement: (name: string) => string = memoize((name) => `f:${name}`);
 export const valueElement = (value: Scalar): string => `v:${goJson(value)}`;
 
 /** `keys`: names with their values; they are put in order here. */

@@ -22,6 +22,7 @@ import { ownedPart } from './shape.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { memoize } from '../../memoize.ts';
 
 /** How a write comes to its owners: by what it changes, or as the apply has found them. */
 export type Owning =
@@ -68,9 +69,11 @@ export function managersOf({ state, route }: Writing, old: KubeObject | null): M
 
 export function writerOf({ request, route, context }: Writing, manager: string): Writer {
   const { resource, subresource } = route, { nowWallMs } = context;
-  const name = manager === '' ? agentOf(request.headers['user-agent']) : manager;
+  const name = manager === '' ? managerOfAgent(request.headers['user-agent'] ?? '') : manager;
   return { manager: name, apiVersion: apiVersionOf(resource), subresource, nowWallMs };
 }
+
+const managerOfAgent = memoize(agentOf);
 
 /** What stands before the first slash of the user-agent, as far as it is printable and not too long. */
 function agentOf(userAgent: string | undefined): string {

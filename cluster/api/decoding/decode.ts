@@ -111,7 +111,7 @@ function checkObject(
   value: Json, schema: ObjectSchema, owner: string, checking: Checking,
 ): Json | undefined {
   if (!isObject(value)) return mistyped(value, goType(schema), owner, checking);
-  const fields: Record<string, Json> = {}, self = schema.name?.split('.').at(-1) ?? owner;
+  const fields: Record<string, Json> = {}, self = schema.name?.slice(schema.name.lastIndexOf('.') + 1) ?? owner;
   for (const name of Object.keys(value)) {
     const known = Object.hasOwn(schema.fields, name) ? schema.fields[name] : undefined;
     checking.path.push(name);

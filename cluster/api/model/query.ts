@@ -6,8 +6,11 @@ import type { Problem } from '../../protocol/status.ts';
 
 export type Query = ReadonlyMap<string, string>;
 
+const noParameters: Query = new Map();
+
 /** The first value of each parameter. */
 export function parseQuery(text: string): Query | Problem {
+  if (text === '') return noParameters;
   const found = new Map<string, string>();
   const pairs = text.split('&');
   if (pairs.length > limits.queryParametersMax) {

@@ -17,19 +17,21 @@ import type { Problem } from '../../protocol/status.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Form } from '../model/writing.ts';
 import { yamlText } from './yaml.ts';
+import { memoize } from '../../memoize.ts';
 
 export type { Form } from '../model/writing.ts';
 
 export const plainJson: Form = { as: 'object', encoding: 'json', include: 'Metadata', pretty: false };
 
 const offered = 'application/json, application/yaml';
+const accepted = memoize(ranked);
 
 /** The best form of those accepted, in the client's order of preference; a Table only where there is one. */
 export function negotiate({ headers }: ApiRequest, query: Query, tables = true): Form | Problem {
   const wanted = query.get('includeObject');
   const include = wanted === 'Object' || wanted === 'None' ? wanted : 'Metadata';
   const pretty = isForPeople(headers, query);
-  for (const { type, parameters } of ranked(headers['accept'])) {
+  for (const { type, parameters } of accepted(headers['accept'] ?? '')) {
     const encoding = encodingOf(type);
     if (encoding === null) continue;
     const as = parameters.get('as');

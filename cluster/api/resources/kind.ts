@@ -29,7 +29,7 @@ export function kind(given: Pick<Resource, Given> & Partial<Resource>): Resource
     prepareStatus: (_, old) => old,
     validate: () => [],
     ...given,
-    defaults: (object) => defaults(withoutNulls(object) as KubeObject),
+    defaults: (object) => defaults(hasNull(object) ? withoutNulls(object) as KubeObject : object),
   };
 }
 
@@ -46,6 +46,14 @@ export function served(
   return kind({
     resource: place.plural, singular: name.toLowerCase(), namespaced: place.namespaced, ...given, version,
   });
+}
+
+function hasNull(value: unknown): boolean {
+  if (value === null || value === undefined) return true;
+  if (typeof value !== 'object') return false;
+  if (Array.isArray(value)) return value.some(hasNull);
+  for (const name in value) if (hasNull((value as Readonly<Record<string, unknown>>)[name])) return true;
+  return false;
 }
 
 /** In Kubernetes a field that is null is one that is not there. The value itself, if it holds no null. */

@@ -4,6 +4,7 @@
 
 import type { Errors } from './validate.ts';
 import { forbidden } from './validate.ts';
+import { memoize } from '../../memoize.ts';
 
 export interface Refused {
   /** From the object that the table is for; `name[]` goes into every item of a list. */
@@ -70,8 +71,10 @@ export const idleWarnings = ({ group, kind }: { group: string; kind: string }): 
 
 /** Adds a Forbidden for every field of `object` that the table refuses. `path`: of the object itself. */
 export function refuse(errors: Errors, table: readonly Refused[], object: unknown, path: string): void {
-  for (const rule of table) walk(errors, rule, object, path, rule.path.split('.'));
+  for (const rule of table) walk(errors, rule, object, path, stepsOf(rule.path));
 }
+
+const stepsOf = memoize((path) => path.split('.'));
 
 function walk(errors: Errors, rule: Refused, value: unknown, path: string, rest: readonly string[]): void {
   if (value === undefined || value === null) return;

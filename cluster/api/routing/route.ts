@@ -9,6 +9,7 @@ import { splitProxyPath } from '../../protocol/forward.ts';
 import { badRequest, noSuchPath } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import type { ResourceRoute } from '../model/writing.ts';
+import { pathSegments } from '../model/path.ts';
 
 export type { ResourceRoute } from '../model/writing.ts';
 
@@ -37,12 +38,8 @@ export const isLocal = (kind: (typeof reviews)[number]['kind']): boolean =>
   kind === 'LocalSubjectAccessReview';
 
 export function route(path: string, registry: Registry): Route | Problem {
-  let parts: string[];
-  try {
-    parts = path.split('/').filter((part) => part !== '').map(decodeURIComponent);
-  } catch {
-    return badRequest('the path has invalid percent-encoding');
-  }
+  const parts = pathSegments(path);
+  if (parts === null) return badRequest('the path has invalid percent-encoding');
   // What follows `proxy` is the backend's path.
   const proxied = splitProxyPath(path);
   if (proxied !== null && proxied.path !== '') return route(proxied.prefix, registry);

@@ -32,6 +32,7 @@ import type { KubeObject, Namespace, StatusCause } from '../../objects/types.ts'
 import { isObject } from '../../objects/json.ts';
 import type { JsonObject, ParsedBody } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
+import { jsonBytesBound } from './size-bound.ts';
 
 export type { Writing } from '../model/writing.ts';
 
@@ -165,6 +166,7 @@ export const warningsOf = (complaints: readonly string[], asked: WriteOptions): 
 
 /** Why the object can't be stored for its size or depth; null where it can. */
 export function sizeProblem(object: KubeObject): Problem | null {
+  if (jsonBytesBound(object, limits.objectDepthMax) <= limits.objectBytesMax) return null;
   if (isDeeper(object, limits.objectDepthMax)) {
     return badRequest(`the object is nested deeper than ${limits.objectDepthMax} levels`);
   }
