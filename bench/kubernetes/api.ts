@@ -19,32 +19,37 @@ export interface Api {
   close(): void;
 }
 
-const connectionCount = 4, watchTimeoutSeconds = 900;
+interface Lane { readonly connection: Http2Connection; calls: number }
+
+const connectionCount = 4, watchTimeoutSeconds = 900, userAgent = 'shoal-bench/1';
 
 export async function openApi(kubeconfig: string): Promise<Api> {
   const { url, tls, headers } = readKubeconfig(kubeconfig);
   const prefix = url.pathname.replace(/\/$/, '');
   const address = { host: url.hostname, port: Number(url.port || 443) };
-  const connections = await Promise.all(Array.from({ length: connectionCount }, async () => {
+  const lanes = await Promise.all(Array.from({ length: connectionCount }, async (): Promise<Lane> => {
     const socket = connect({ ...address, ...tls, ALPNProtocols: ['h2'] }).setNoDelay();
     await once(socket, 'secureConnect');
-    return openHttp2(socket);
+    return { connection: openHttp2(socket), calls: 0 };
   }));
-  const common: Field[] = [[names.accept, 'application/json'], ...Object.entries(headers)];
-  let calls = 0;
+  const common: Field[] = [[names.accept, 'application/json'], ['user-agent', userAgent], ...Object.entries(headers)];
+  // Kubernetes allows 100 streams on a connection, so each call takes the least busy one.
+  const leastBusy = (): Lane => lanes.reduce((best, lane) => (lane.calls < best.calls ? lane : best));
   return {
     async call(method, path, body) {
       const fields: Field[] = [[names.authority, url.host], [names.path, prefix + path], ...common];
       const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
       if (body !== undefined) fields.push([names.contentType, type]);
-      const connection = connections[calls++ % connectionCount] as Http2Connection;
       const bytes = body === undefined ? null : Buffer.from(JSON.stringify(body));
-      const reply = await connection.call(headerBlock(method, 'https', fields), bytes);
+      const lane = leastBusy();
+      lane.calls += 1;
+      const reply = await lane.connection.call(headerBlock(method, 'https', fields), bytes);
+      lane.calls -= 1;
       if (reply.status >= 200 && reply.status < 300) return reply.body;
       throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
     },
     async watch(path, isLast) {
-      const query = `${path.includes('?') ? '&' : '?'}watch=1&timeoutSeconds=${watchTimeoutSeconds}`;
+      const query = `${path.includes('?') ? '&' : '?'}watch=1&resourceVersion=0&timeoutSeconds=${watchTimeoutSeconds}`;
       const sent = request({ ...address, ...tls, headers, path: prefix + path + query }).end();
       const [response] = await once(sent, 'response') as [IncomingMessage];
       if (response.statusCode !== 200) throw new Error(`watch ${path}: ${response.statusCode}`);
@@ -54,7 +59,7 @@ export async function openApi(kubeconfig: string): Promise<Api> {
       }
       return { done: follow().finally(() => sent.destroy()) };
     },
-    close() { for (const connection of connections) connection.close(); },
+    close() { for (const { connection } of lanes) connection.close(); },
   };
 }
 

@@ -10,8 +10,8 @@ export const fakeNodeLabels = { 'shoal.dev/bench': 'fake' };
 const nodes = '/api/v1/nodes', leases = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
 const zones = 10, clients = 64;
 const capacity = { cpu: '32', memory: '256Gi', pods: '110' };
-/** Both sides give a node 50 s. A kubelet renews every 10 s; this is as light a load as is safe. */
-const renewMs = 35_000;
+/** Both sides give a node 50 s. A kubelet renews every 10 s; this is a lighter load that still allows for delays. */
+const renewMs = 25_000;
 
 /** `keep` leaves the nodes in a cluster that is about to be thrown away. */
 export async function withFakeNodes<T>(api: Api, count: number, work: () => Promise<T>, { keep = false } = {}): Promise<T> {

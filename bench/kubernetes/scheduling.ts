@@ -39,7 +39,7 @@ async function bindRate({ api, namespace }: Setup, kind: Constraint): Promise<nu
   const path = `/api/v1/namespaces/${namespace}/pods`;
   let bound = 0;
   const { done } = await api.watch(`${path}?fieldSelector=spec.nodeName!%3D`,
-    (event) => event.startsWith('{"type":"ADDED"') && ++bound === pods);
+    (event) => event.startsWith('{"type":"ADDED"') && event.includes(`"name":"${kind}-`) && ++bound === pods);
   const startMs = performance.now();
   await Promise.all([done, inParallel(pods, clients, (n) => {
     const labels = { app: `${kind}-${n % applications}` };

@@ -38,8 +38,8 @@ export async function startShoalPeers(throughFollower: boolean): Promise<ShoalSi
 }
 
 /** One node with everything on, in a network namespace so that its rules don't meet kube-proxy's. */
-export async function startShoalNode(_runtime: NodeRuntime): Promise<ShoalSide & { readonly dir: string }> {
-  const cluster = await startHostCluster({ lans: [0], shoal }), peer = cluster.peer(1);
+export async function startShoalNode(runtime: NodeRuntime): Promise<ShoalSide & { readonly dir: string }> {
+  const cluster = await startHostCluster({ lans: [0], shoal, runtime }), peer = cluster.peer(1);
   return {
     dir: peer.dir,
     run: (workload) => figuresFrom(peer.spawn([process.execPath, worker, workload, peer.kubeconfig, busybox])),
