@@ -2,7 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
-import { rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isAlive, sessionOf } from '../../runtime/ports/proc.ts';
@@ -105,6 +107,16 @@ test('container ids are found under each cgroup driver', () => {
     assert.equal(containerIdsIn(`0::/${path}\n`), [id]);
   }
   assert.equal(containerIdsIn(`0::/machine.slice/libpod-conmon-${id}.scope\n`), []);
+});
+
+test('an unreadable pid file does not stop the search for processes', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-watchdog-'));
+  try {
+    mkdirSync(join(dir, 'broken', 'pid'), { recursive: true });
+    assert.equal(scanProcesses()('broken', dir), []);
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
 });
 
 test.run();

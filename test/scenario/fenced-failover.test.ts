@@ -12,7 +12,7 @@ import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady }
 const sets = '/apis/apps/v1/namespaces/default/statefulsets', podPath = '/api/v1/namespaces/default/pods/db-0';
 const forMs = 60_000;
 
-function statefulSet(node, { seconds = '15', finalizers, ...spec } = {}) {
+function statefulSet(node, { seconds = '15', finalizers, terminationGracePeriodSeconds, ...spec } = {}) {
   const labels = { app: 'db' };
   const preference = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [`peer-${node}`] }] };
   const template = {
@@ -20,6 +20,7 @@ function statefulSet(node, { seconds = '15', finalizers, ...spec } = {}) {
     spec: {
       affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } },
       containers: [{ name: 'db', image: 'shoal/db:1' }],
+      terminationGracePeriodSeconds,
     },
   };
   return { metadata: { name: 'db' }, spec: { selector: { matchLabels: labels }, template, ...spec } };
@@ -73,6 +74,15 @@ test('there is no overlap between the slowest node clock and the fastest leader 
   scene.pass(8_000);
   scene.strike({ kind: 'clock-jump', peer: 1, skewMs: 3_600_000, forMs });
   scene.strike(faults.killed(2));
+  scene.replaced();
+});
+
+test('deleting a pod that has no grace period still waits for its lease', () => {
+  const scene = begin(2, { terminationGracePeriodSeconds: 0 });
+  scene.strike(faults['cut off'](2));
+  accepted(scene.call(1, 'DELETE', podPath), 200);
+  scene.pass(10_000);
+  assert.is(scene.pods()[0].metadata.uid, scene.uid);
   scene.replaced();
 });
 

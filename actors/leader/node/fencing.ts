@@ -11,10 +11,13 @@ import {
   newFenceLease,
 } from '../../../cluster/objects/fencing.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
 import { createOp, deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { KubeObject, Lease, Node, Pod } from '../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -49,6 +52,8 @@ export function createFencingController(services: Pick<PeerServices, 'nowMs'>): 
     const node = nodeOf(state, pod);
     // The scheduler could put the replacement right back on a node that still counts as ready.
     if (node !== null && isReadyNode(node)) return nothing;
+    // The node may have been rolled back since it took the lease, and run the pod unguarded.
+    if (levelOf(state) === featureLevels.initial && releaseOfNode(node) !== null) return nothing;
     return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [failOver(pod, lease, context)] };
   }
 

@@ -16,6 +16,7 @@ import { forbidden } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 import { resizedSpec, validateResize } from './pod-resize.ts';
 import { validateAppArmorAnnotations, validateAppArmorUpdate } from './apparmor.ts';
+import { leaseSecondsOf } from '../../objects/fencing.ts';
 
 const loose = (object: KubeObject): Loose<Pod> => object as Loose<Pod>;
 
@@ -77,7 +78,9 @@ export const pod: Resource = kind({
     // What never ran, or has ended, needs no time to stop. A negative period means the shortest one.
     const ended = status?.phase === 'Succeeded' || status?.phase === 'Failed';
     const seconds = spec?.terminationGracePeriodSeconds ?? 30;
-    return !spec?.nodeName || ended ? 0 : seconds < 0 ? 1 : seconds;
+    // A fenced pod must stay until its node has stopped it or its lease has expired.
+    const shortest = seconds < 0 || leaseSecondsOf(object as Pod) !== null ? 1 : 0;
+    return !spec?.nodeName || ended ? 0 : Math.max(seconds, shortest);
   },
 });
 

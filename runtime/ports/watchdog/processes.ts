@@ -33,8 +33,14 @@ function cgroupsOf(pid: string): string {
 }
 
 function sessionLeader(containerDir: string): number | null {
-  const wordsOf = (name: string): string[] =>
-    unlessMissing(() => readFileSync(join(containerDir, name), 'utf8'))?.trim().split(' ') ?? [];
+  function wordsOf(name: string): string[] {
+    try {
+      return readFileSync(join(containerDir, name), 'utf8').trim().split(' ');
+    } catch {
+      // A failing data disk must not spare the processes that were found by cgroup.
+      return [];
+    }
+  }
   const [pid, start = ''] = wordsOf('pid');
   return wordsOf('begun')[2] === bootId() && isAlive({ pid: Number(pid), start }) ? Number(pid) : null;
 }
