@@ -25,8 +25,8 @@ function cluster(level, node = oldNode({ labels: runtimeLabel })) {
   if (level > 1) applyEntry(state, { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   put('core/namespaces', { metadata: { name: 'default' } });
   put('core/nodes', node);
-  function createPod(container) {
-    const spec = { containers: [{ name: 'c', image: 'i', ...container }] };
+  function createPod(container, volumes) {
+    const spec = { containers: [{ name: 'c', image: 'i', ...container }], volumes };
     const body = Buffer.from(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'p' }, spec }));
     const headers = { 'content-type': 'application/json' };
     const { response } = world.ask({ method: 'POST', path: '/api/v1/namespaces/default/pods', headers, body });
@@ -64,6 +64,9 @@ test('the fields of 0.2.0 wait for level 2', () => {
   const container = { resizePolicy: [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }] };
   assert.match(cluster(1).createPod(container), 'feature level 2 is required for resizePolicy');
   assert.is(cluster(2).createPod(container), 'created');
+  const volumes = [{ name: 'model', image: { reference: 'model:1' } }];
+  assert.match(cluster(1).createPod({}, volumes), 'feature level 2 is required for volumes');
+  assert.is(cluster(2).createPod({}, volumes), 'created');
 });
 
 test('from level 2, a quota counts what a pod still holds', () => {

@@ -58,7 +58,10 @@ const profiles: Rules = {
 
 export const sinceLevel2: NewerFields = {
   container: { ...profiles, resizePolicy: someItem((item) => textAt(item, 'restartPolicy') === 'RestartContainer') },
-  podSpec: { ...profiles, ...always('overhead', 'runtimeClassName') },
+  podSpec: {
+    ...profiles, ...always('overhead', 'runtimeClassName'),
+    volumes: someItem((item) => (at(item, 'image') ?? at(item, 'csi')) !== undefined),
+  },
   podAnnotations: [fenceAnnotation],
   specs: { 'batch/cronjobs': { timeZone: (zone) => zoneMs(String(zone)) === null } },
 };
