@@ -37,6 +37,7 @@ const readyPollMs = 1_000;
 export async function install(member: string | undefined, given: InstallFlags, config: string): Promise<void> {
   const dir = resolve(given.dir), flags = { ...given, dir };
   await refuseOtherPeer(dir);
+  refuseForeignFiles(dir);
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);
@@ -71,6 +72,15 @@ async function refuseOtherPeer(dir: string): Promise<void> {
   if (pid !== null && pid !== await servicePid()) {
     throw new Error(`the peer in ${dir} is running as process ${pid}; stop it first (its pods keep running)`);
   }
+}
+
+/** Uninstalling deletes these names, so they must not belong to anyone else. */
+export function refuseForeignFiles(dir: string): void {
+  const has = (name: string): boolean => existsSync(join(dir, name));
+  if (has('identity.key') || readSettings(dir)?.membership !== undefined) return;
+  const taken = ['log', 'tls', 'runtime', 'pods', 'kubeconfig', 'pid', 'lock', 'settings.json'].find(has);
+  if (taken === undefined) return;
+  throw new Error(`${join(dir, taken)} belongs to no peer, and uninstalling would delete it; move it or choose another --dir`);
 }
 
 /** Null if the peer creates a cluster or has joined already. */
