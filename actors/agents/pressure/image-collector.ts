@@ -8,6 +8,8 @@ import type { Supply } from '../../../cluster/ports/pressure.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
 import type { PodContext } from '../pod/context.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 
 export interface ImageCollector {
   /** Starts a collection if the images' disk is above the high threshold. */
@@ -27,7 +29,7 @@ export function createImageCollector(
     return services.wallMs() - usedAtMs < imageLimits.ageMsMin
       || pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id))
       || podsOnNode(services.state(), services.self.name)
-        .some((pod) => !isEnded(pod) && containersOf(pod).some(({ image }) => names.includes(image)));
+        .some((pod) => !isEnded(pod) && imagesOf(pod).some((image) => names.includes(image)));
   }
 
   function collect(bytes: number, done: () => void): void {
@@ -59,3 +61,8 @@ export function createImageCollector(
     removeAll: (done) => (enabled ? collect(Infinity, done) : done()),
   };
 }
+
+const imagesOf = (pod: Pod): readonly string[] => [
+  ...containersOf(pod).map(({ image }) => image),
+  ...(pod.spec.volumes ?? []).map((volume) => textAt(volume, 'image.reference')),
+];
