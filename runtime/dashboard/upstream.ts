@@ -35,7 +35,8 @@ export function createUpstream(endpoint: Endpoint): Upstream {
         }
         const { servers } = JSON.parse(response.body) as Overview;
         // Only the cluster's CA can vouch for a server that the kubeconfig doesn't name.
-        if (credentials.ca !== undefined) learned = servers;
+        // The addresses come from editable Node objects, so host names are not accepted.
+        if (credentials.ca !== undefined) learned = servers.filter((each) => /^https:\/\/[\d.]+:\d+$/.test(each));
         current = server;
         return response;
       } catch (error) {

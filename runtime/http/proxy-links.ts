@@ -17,7 +17,9 @@ export function rewriteLink(link: string, { prefix, backendHost, clientHost }: L
   const [origin = '', host] = /^(?:[a-z][a-z\d+.-]*:)?\/\/([^/?#]*)/i.exec(link) ?? [];
   const path = link.slice(origin.length);
   if (!path.startsWith('/') || (host !== undefined && host !== backendHost && host !== clientHost)) return link;
-  return `${host === clientHost ? origin : ''}${path.startsWith(prefix) ? '' : prefix}${path}`;
+  // A plain HTTP backend names the API with its own scheme. Following that would send credentials unencrypted.
+  const keepsOrigin = host === clientHost && !/^http:/i.test(origin);
+  return `${keepsOrigin ? origin : ''}${path.startsWith(prefix) ? '' : prefix}${path}`;
 }
 
 const tagsByLinkAttribute: ReadonlyMap<string, readonly string[]> = new Map(Object.entries({

@@ -99,6 +99,7 @@ function relayResponse(client: Exchange, response: IncomingMessage, links: LinkC
     delete headers['content-length'];
     delete headers['content-encoding'];
   }
+  delete headers['service-worker-allowed'];
   if (client.headers['x-forwarded-for'] === undefined) isolateOrigin(headers);
   if (client.hijack === undefined) {
     client.begin(status, headers);
@@ -119,7 +120,6 @@ function relayResponse(client: Exchange, response: IncomingMessage, links: LinkC
 function isolateOrigin(headers: Record<string, string>): void {
   const policies = [headers['content-security-policy'] ?? [], 'sandbox allow-scripts allow-forms'];
   headers['content-security-policy'] = policies.flat().join(', ');
-  delete headers['service-worker-allowed'];
 }
 
 function tunnel(client: Exchange, response: IncomingMessage, backend: Socket, head: Buffer): void {

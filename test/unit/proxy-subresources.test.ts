@@ -16,7 +16,7 @@ import { isProxyable } from '../../cluster/api/verbs/proxy-target.ts';
 import { limits } from '../../cluster/limits.ts';
 import { proxyLimits } from '../../cluster/limits/proxy.ts';
 import { createOp, resources } from '../../cluster/objects/objects.ts';
-import { htmlRewriter } from '../../runtime/http/proxy-links.ts';
+import { htmlRewriter, rewriteLink } from '../../runtime/http/proxy-links.ts';
 import { until } from '../e2e/cluster.ts';
 import { createApiWorld } from './api-world.ts';
 import { serveClients } from './serving-bench.ts';
@@ -229,6 +229,12 @@ test('one user cannot take all proxy requests', () => {
   assert.is(forwarding.open('other', 'b', {}), null);
   forwarding.close(0);
   assert.is(forwarding.open('more', 'a', {}), null);
+});
+
+test('a redirect never leads to the API over plain HTTP', () => {
+  const context = { prefix: '/proxy', backendHost: 'pod:80', clientHost: 'peer:6443' };
+  assert.is(rewriteLink('http://peer:6443/dir/', context), '/proxy/dir/');
+  assert.is(rewriteLink('https://peer:6443/dir/', context), 'https://peer:6443/proxy/dir/');
 });
 
 test.run();
