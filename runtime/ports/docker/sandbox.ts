@@ -34,8 +34,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
     },
-    // Skips Docker's own network setup, which starts a copy of dockerd. The sandbox still gets a namespace.
-    NetworkDisabled: mode === 'none',
+    // NetworkDisabled would start faster, but Docker then reports no usage for the pod's containers.
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),
