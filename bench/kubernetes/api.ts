@@ -21,7 +21,7 @@ export interface Api {
 
 interface Lane { readonly connection: Http2Connection; calls: number }
 
-const connectionCount = 4, watchTimeoutSeconds = 900, userAgent = 'shoal-bench/1';
+const connectionCount = 4, watchTimeoutMs = 900_000, userAgent = 'shoal-bench/1';
 
 export async function openApi(kubeconfig: string): Promise<Api> {
   const { url, tls, headers } = readKubeconfig(kubeconfig);
@@ -49,15 +49,29 @@ export async function openApi(kubeconfig: string): Promise<Api> {
       throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
     },
     async watch(path, isLast) {
-      const query = `${path.includes('?') ? '&' : '?'}watch=1&resourceVersion=0&timeoutSeconds=${watchTimeoutSeconds}`;
-      const sent = request({ ...address, ...tls, headers, path: prefix + path + query }).end();
-      const [response] = await once(sent, 'response') as [IncomingMessage];
-      if (response.statusCode !== 200) throw new Error(`watch ${path}: ${response.statusCode}`);
-      async function follow(): Promise<void> {
-        for await (const event of createInterface(response).on('error', () => {})) if (isLast(event)) return;
-        throw new Error(`the watch of ${path} ended early`);
+      const signal = AbortSignal.timeout(watchTimeoutMs);
+      async function open(version: string): Promise<IncomingMessage> {
+        const query = `${path.includes('?') ? '&' : '?'}watch=1&resourceVersion=${version}`;
+        const sent = request({ ...address, ...tls, headers, signal, path: prefix + path + query }).end();
+        const [response] = await once(sent, 'response') as [IncomingMessage];
+        if (response.statusCode !== 200) throw new Error(`watch ${path}: ${response.statusCode}`);
+        return response;
       }
-      return { done: follow().finally(() => sent.destroy()) };
+      async function follow(response: IncomingMessage, version: string): Promise<void> {
+        let last = '{}';
+        try {
+          for await (last of createInterface(response).on('error', () => {})) {
+            if (last.startsWith('{"type":"ERROR"')) throw new Error(`watch ${path}: ${last}`);
+            if (isLast(last)) return;
+          }
+        } finally {
+          response.destroy();
+        }
+        // A server may end a watch that falls behind.
+        const seen = textAt(JSON.parse(last), 'object.metadata.resourceVersion') || version;
+        return follow(await open(seen), seen);
+      }
+      return { done: follow(await open('0'), '0') };
     },
     close() { for (const { connection } of lanes) connection.close(); },
   };
