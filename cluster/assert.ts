@@ -7,6 +7,11 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(message);
 }
 
+/** For hot paths, where `assert` would build its message on every call. */
+export function fail(message: string): never {
+  throw new AssertionFailure(message);
+}
+
 /** Ends a switch over a union: the type checker proves that it can't be reached. */
 export function unreachable(value: never): never {
   throw new AssertionFailure(`unreachable: ${JSON.stringify(value)}`);

@@ -70,3 +70,9 @@ function splitmix32(seed: number): () => number {
     return (z ^ (z >>> 15)) >>> 0;
   };
 }
+
+const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+/** A 32-bit word as eight hex digits, faster than `toString(16)`. */
+export const hexOf = (word: number): string =>
+  `${hexBytes[word >>> 24]}${hexBytes[word >>> 16 & 255]}${hexBytes[word >>> 8 & 255]}${hexBytes[word & 255]}`;

@@ -4,7 +4,7 @@
 import type { AnyActorRef } from 'xstate';
 import type { SchedulingPolicy } from '../../cluster/objects/scheduling-policy.ts';
 import type { Descriptions } from '../../cluster/protocol/request.ts';
-import { fromU32 } from '../../cluster/random.ts';
+import { fromU32, hexOf } from '../../cluster/random.ts';
 import type { AuditPolicy } from '../../cluster/api/access/auditpolicy.ts';
 import type { Random } from '../../cluster/random.ts';
 import type { NodeName, PeerId, ResourceName } from '../../cluster/ids.ts';
@@ -205,10 +205,6 @@ function createDeferrals(): Deferrals {
 export const releaseOf = ({ config }: Core): Release => config.release ?? thisRelease;
 
 const randomOf = (ports: Ports): Random => fromU32(() => ports.random.u32());
-
-const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
-const hexOf = (word: number): string =>
-  `${hexBytes[word >>> 24]}${hexBytes[word >>> 16 & 255]}${hexBytes[word >>> 8 & 255]}${hexBytes[word & 255]}`;
 
 /** A UUID v4 from the random port. */
 export function uuid(random: Random): string {

@@ -3,7 +3,7 @@
 // What always holds: one event is stepped at a time, and its effects are carried out before the next; the
 // state changes only here, entry by entry in the order of the log, or as a whole by a snapshot.
 
-import { assert, unreachable } from '../../cluster/assert.ts';
+import { assert, fail, unreachable } from '../../cluster/assert.ts';
 import { index as toIndex, term as toTerm } from '../../cluster/ids.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
@@ -148,7 +148,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     const applied: Applied[] = [];
     for (const entry of entries) {
       if (entry.index <= core.state.revision) continue;
-      assert(entry.index === core.state.revision + 1, `entry ${entry.index} after ${core.state.revision}`);
+      if (entry.index !== core.state.revision + 1) fail(`entry ${entry.index} after ${core.state.revision}`);
       const level = levelSetBy(entry);
       if (level > releaseOf(core).maxLevel && stopsAt(level)) return;
       applied.push(applyEntry(core.state, entry, core.once));

@@ -5,7 +5,7 @@
 // state or the feed gave it before, and only if the terms at the seam agree; what comes too early is held, at
 // most `feedBatchesHeldMax` batches of it, the farthest ahead given up first.
 
-import { assert, unreachable } from '../assert.ts';
+import { assert, fail, unreachable } from '../assert.ts';
 import { index } from '../ids.ts';
 import type { Index, PeerId, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
@@ -64,7 +64,7 @@ function collect(p: Publisher, term: Term, entries: readonly Entry[], out: Publi
   for (const entry of entries) {
     const next = p.first + p.pending.length;
     if (entry.index < next) continue;
-    assert(entry.index === next, `feed: entry ${entry.index} after ${next - 1}`);
+    if (entry.index !== next) fail(`feed: entry ${entry.index} after ${next - 1}`);
     const full = p.pendingBytes + entry.data.length > limits.feedBatchBytesMax
       || p.pending.length >= limits.uncommittedEntriesMax;
     if (full && p.pending.length > 0) publish(p, term, out);

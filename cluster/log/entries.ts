@@ -3,7 +3,7 @@
 // What always holds: `items[head + i]` has index `base + 1 + i`; terms never fall from one entry to the next;
 // base ≤ commit ≤ lastIndex; what is committed is never dropped except by forgetting.
 
-import { assert, present } from '../assert.ts';
+import { assert, fail, present } from '../assert.ts';
 import { index as toIndex } from '../ids.ts';
 import type { Index, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
@@ -43,8 +43,8 @@ export class Entries {
   append(added: readonly Entry[]): void {
     let last: number = this.lastIndex, before: number = this.lastTerm;
     for (const entry of added) {
-      assert(entry.index === last + 1, `log: entry ${entry.index} does not follow ${last}`);
-      assert(entry.term >= before, `log: term ${entry.term} of entry ${entry.index} is below ${before}`);
+      if (entry.index !== last + 1) fail(`log: entry ${entry.index} does not follow ${last}`);
+      if (entry.term < before) fail(`log: term ${entry.term} of entry ${entry.index} is below ${before}`);
       last = entry.index;
       before = entry.term;
       this.items.push(entry);
@@ -71,7 +71,7 @@ export class Entries {
 
   /** Entries `from` … `to`, both included, which must all be held. */
   slice(from: number, to: number): Entry[] {
-    assert(from > this.base && to <= this.lastIndex, `log: entries ${from} to ${to} are not all here`);
+    if (from <= this.base || to > this.lastIndex) fail(`log: entries ${from} to ${to} are not all here`);
     const start = this.head + from - this.base - 1;
     return this.items.slice(start, start + to - from + 1);
   }

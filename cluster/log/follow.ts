@@ -3,7 +3,7 @@
 // What always holds: what is committed here is never given up, whatever a message says; an answer that
 // promises entries leaves only once they are on disk.
 
-import { assert } from '../assert.ts';
+import { fail } from '../assert.ts';
 import { index as toIndex } from '../ids.ts';
 import type { PeerId, Term } from '../ids.ts';
 import { sendDurably } from './durable.ts';
@@ -72,7 +72,8 @@ export function onLearned(log: Log, learned: readonly Entry[], prevTerm: Term | 
 function checkHistory(log: Log, entries: readonly Entry[], prevIndex: number, prevTerm: Term | null): void {
   const { commit } = log.entries, own = log.entries.termAt(commit);
   const theirs = prevIndex === commit ? prevTerm : entries[commit - prevIndex - 1]?.term ?? null;
-  assert(own === null || theirs === null || own === theirs, `entry ${commit} is of term ${own} here, `
+  if (own === null || theirs === null || own === theirs) return;
+  fail(`entry ${commit} is of term ${own} here, `
     + `and elsewhere of term ${theirs}: the cluster was recovered through two peers. Empty this one's `
     + 'directory, and let it join the cluster that you keep');
 }

@@ -72,7 +72,14 @@ export const quorum = (voters: number): number => Math.floor(voters / 2) + 1;
 
 /** The greatest value that a quorum of the voters has reached. */
 export function reachedByQuorum(values: number[]): number {
-  return values.sort((a, b) => b - a)[quorum(values.length) - 1] ?? 0;
+  // This runs for every event, and with so few voters counting is faster than sorting.
+  let best = values.length === 0 ? 0 : -Infinity;
+  for (const value of values) {
+    let reached = 0;
+    for (const other of values) if (other >= value) reached += 1;
+    if (value > best && reached >= quorum(values.length)) best = value;
+  }
+  return best;
 }
 
 /** How many more voters may fail at once with a quorum left; -1 where there is none even now. */

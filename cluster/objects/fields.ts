@@ -81,21 +81,22 @@ export function filled(object: KubeObject, defaults: Readonly<Record<string, unk
  * list, and past `?` only where there is something; what is missing without it counts as an empty structure.
  */
 export function eachAt(object: unknown, path: string, visit: (value: unknown, path: string) => void): void {
-  walk(object, path === '' ? [] : stepsOf(path), '', visit);
+  walk(object, patternOf(path), '', visit);
 }
 
-function walk(
-  value: unknown, steps: readonly string[], path: string, visit: (value: unknown, path: string) => void,
-): void {
-  const [step, ...rest] = steps;
-  if (step === undefined) return visit(value, path);
+/** A parsed path of `eachAt`, as a linked list of its steps. */
+interface Pattern { readonly name: string; readonly many: boolean; readonly maybe: boolean; readonly rest: Pattern | null }
+
+const patternOf = memoize((path) => (path === '' ? [] : path.split('.')).reduceRight<Pattern | null>((rest, step) => {
   const many = step.endsWith('[]'), maybe = step.endsWith('?');
-  const name = many ? step.slice(0, -2) : maybe ? step.slice(0, -1) : step;
-  const found = fieldsOf(value)[name], here = path === '' ? name : `${path}.${name}`;
-  if (many) {
-    if (!Array.isArray(found)) return undefined;
-    return found.forEach((item, i) => walk(item, rest, `${here}[${i}]`, visit));
-  }
-  if (maybe && (found === undefined || found === null)) return undefined;
-  return walk(found, rest, here, visit);
+  return { name: many ? step.slice(0, -2) : maybe ? step.slice(0, -1) : step, many, maybe, rest };
+}, null));
+
+function walk(value: unknown, pattern: Pattern | null, path: string, visit: (value: unknown, path: string) => void): void {
+  if (pattern === null) return visit(value, path);
+  const { name, many, maybe, rest } = pattern, found = fieldsOf(value)[name];
+  if (many ? !Array.isArray(found) : maybe && (found === undefined || found === null)) return;
+  const here = path === '' ? name : `${path}.${name}`;
+  if (many) (found as readonly unknown[]).forEach((item, i) => walk(item, rest, `${here}[${i}]`, visit));
+  else walk(found, rest, here, visit);
 }

@@ -5,7 +5,7 @@
 // outcome like any other, and the same everywhere.
 
 import { revision as asRevision } from '../ids.ts';
-import { assert } from '../assert.ts';
+import { fail } from '../assert.ts';
 import type { KubeObject } from '../objects/types.ts';
 import type { Entry } from '../protocol/log.ts';
 import { eachTime } from '../ports.ts';
@@ -34,8 +34,8 @@ interface Step { readonly applied: Applied; readonly after: Contents }
 
 function follow(before: Contents, entry: Entry, once: OncePort): Step {
   const { index, term } = entry;
-  assert(index === before.revision + 1, `entry ${index} does not follow revision ${before.revision}`);
-  assert(term >= before.term, `entry ${index} is of term ${term}, after one of term ${before.term}`);
+  if (index !== before.revision + 1) fail(`entry ${index} does not follow revision ${before.revision}`);
+  if (term < before.term) fail(`entry ${index} is of term ${term}, after one of term ${before.term}`);
   const made: Making = { ...before, revision: asRevision(index), term };
   const level = levelSetBy(entry);
   if (level > before.level) Object.assign(made, { level, levelIndex: index });

@@ -2,7 +2,7 @@
 // applied the same changes. It finds members that drifted apart; it protects against bugs, not against
 // malice.
 
-import { hashText } from '../random.ts';
+import { hashText, hexOf } from '../random.ts';
 import { canonicalText } from '../canonical.ts';
 import { everything } from './query.ts';
 import { contentsOf } from './state.ts';
@@ -18,7 +18,8 @@ export function digested(digest: readonly [number, number], change: Change): rea
 
 /** 16 hex digits. */
 export function digestOf(state: State): string {
-  return contentsOf(state).digest.map((word) => word.toString(16).padStart(8, '0')).join('');
+  const [high, low] = contentsOf(state).digest;
+  return hexOf(high) + hexOf(low);
 }
 
 /** A digest of all that the state holds now, from canonical text: slow, for checks. */

@@ -8,14 +8,14 @@ import type { KubeObject } from '../objects/types.ts';
 import { limits } from '../limits.ts';
 
 type Node = Readonly<Record<string, unknown>>;
-interface Kept { readonly id: number; readonly node: Node }
+/** A trie whose path spells out a set: each name, followed by the shared set below it unless that is empty. */
+interface Trie { next: Map<string | Node, Trie> | null; node: Node | null }
 
-/** By the names in a node and the ids of what is below them. */
-const kept = new Map<string, Kept>();
+const root: Trie = { next: null, node: null };
 const words = new Map<string, string>();
-let ids = 0;
+let trieSize = 0;
 
-const nothing: Kept = { id: 0, node: Object.freeze({}) };
+const nothing: Node = Object.freeze({});
 
 /** The object with sets that it shares with others. */
 export function withSharedOwners(object: KubeObject): KubeObject {
@@ -26,36 +26,45 @@ export function withSharedOwners(object: KubeObject): KubeObject {
 
 function sharedEntry(entry: unknown): unknown {
   if (!isNode(entry)) return entry;
-  const fields: [string, unknown][] = [];
-  for (const name of Object.keys(entry)) {
-    const value = entry[name];
-    if (name === 'fieldsV1') fields.push([name, shared(value, 0)?.node ?? value]);
-    else fields.push([name, typeof value === 'string' && name !== 'time' ? word(value) : value]);
+  const copy = { ...entry };
+  for (const name in copy) {
+    const value = copy[name];
+    if (name === 'fieldsV1') copy[name] = shared(value, 0) ?? value;
+    else if (typeof value === 'string' && name !== 'time') copy[name] = word(value);
   }
-  return Object.fromEntries(fields);
+  return copy;
 }
 
 const isNode = (value: unknown): value is Node =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** The node that stands for all that are like this one; null for what is no set. */
-function shared(value: unknown, depth: number): Kept | null {
+function shared(value: unknown, depth: number): Node | null {
   if (!isNode(value) || depth > limits.bodyDepthMax) return null;
-  const below: [string, Node][] = [];
-  let text = '';
-  for (const name of Object.keys(value)) {
+  const below: Node[] = [];
+  let place = root;
+  for (const name in value) {
     const inner = shared(value[name], depth + 1);
     if (inner === null) return null;
-    below.push([name, inner.node]);
-    text += `${name.length}:${name}${inner.id};`;
+    below.push(inner);
+    place = descend(place, name);
+    if (inner !== nothing) place = descend(place, inner);
   }
   if (below.length === 0) return nothing;
-  const known = kept.get(text);
+  return place.node ??= Object.fromEntries(Object.keys(value).map((name, at) => [name, below[at]]));
+}
+
+function descend(from: Trie, step: string | Node): Trie {
+  const known = from.next?.get(step);
   if (known !== undefined) return known;
-  if (kept.size >= limits.ownerNodesKept) kept.clear();
-  const made = { id: ids += 1, node: Object.fromEntries(below) };
-  kept.set(text, made);
-  return made;
+  if (trieSize >= limits.ownerNodesKept) {
+    root.next = null;
+    trieSize = 0;
+  }
+  const added: Trie = { next: null, node: null };
+  (from.next ??= new Map()).set(step, added);
+  trieSize += 1;
+  return added;
 }
 
 /** Names of managers and versions are few. */

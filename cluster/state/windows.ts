@@ -87,6 +87,7 @@ function advanced(window: CommandWindow, sequence: number): CommandWindow {
   if (sequence <= newest) return { ...window, missing: missing.toSpliced(place(missing, sequence), 1) };
   // What lies too far back is not waited for.
   const moved = floor > throughOf(window), from = Math.max(newest, moved ? floor : 0) + 1;
+  if (!moved && sequence === from) return { ...window, newest: sequence };
   const skipped = Array.from({ length: sequence - from }, (_, at) => from + at);
   const left = moved ? missing.slice(place(missing, floor + 1)) : missing;
   return {

@@ -7,7 +7,7 @@
 // result lie in a private copy of the frame, so that a network buffer may be used again.
 
 import { Packr, Unpackr } from 'msgpackr/pack';
-import { assert } from '../assert.ts';
+import { fail } from '../assert.ts';
 import { limits } from '../limits.ts';
 
 /** What the encoder takes. Objects are not among it: every message is a positional array. */
@@ -25,7 +25,7 @@ export function cut(text: string): string {
 /** The encoded value, perhaps as part of a larger buffer: for frames that are soon sent and forgotten. */
 export function pack(value: Plain): Uint8Array {
   const packed = packr.pack(value);
-  assert(packed.length <= limits.messageBytesMax, `a frame has ${packed.length} bytes: too many`);
+  if (packed.length > limits.messageBytesMax) fail(`a frame has ${packed.length} bytes: too many`);
   return new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
 }
 
@@ -39,27 +39,28 @@ export function unpack(
   frame: Uint8Array, bytesMax: number,
 ): { readonly value: unknown } | { readonly bad: string } {
   if (frame.length > bytesMax) return { bad: `${frame.length} bytes, at most ${bytesMax} are allowed` };
-  const bad = skim(frame);
-  if (bad !== null) return { bad };
+  const skimmed = skim(frame);
+  if (typeof skimmed === 'string') return { bad: skimmed };
   try {
-    return { value: unpackr.unpack(new Uint8Array(frame)) };
+    return { value: unpackr.unpack(skimmed.hasBytes ? new Uint8Array(frame) : frame.subarray()) };
   } catch (error) {
     return { bad: error instanceof Error ? error.message : 'not decodable' };
   }
 }
 
 /**
- * Walks the tokens once, without building anything: null if they form exactly one value of the restricted
+ * Walks the tokens once, without building anything: an error unless they form exactly one value of the restricted
  * format that ends with the frame. An array may not claim more items than there are bytes left.
  */
-function skim(frame: Uint8Array): string | null {
+function skim(frame: Uint8Array): string | { readonly hasBytes: boolean } {
   const left: number[] = [];
-  let pending = 1, at = 0;
+  let pending = 1, at = 0, hasBytes = false;
   while (pending > 0) {
     if (at >= frame.length) return 'ends in the middle';
     const token = frame[at] ?? 0;
     const size = sizeOf(frame, token, at);
     if (size < 0) return `token 0x${token.toString(16)} is not part of the format`;
+    hasBytes ||= token >= 0xc4 && token <= 0xc6;
     at += size;
     if (at > frame.length) return 'ends in the middle';
     pending -= 1;
@@ -72,7 +73,7 @@ function skim(frame: Uint8Array): string | null {
     }
     while (pending === 0 && left.length > 0) pending = left.pop() ?? 0;
   }
-  return at === frame.length ? null : 'bytes after the end';
+  return at === frame.length ? { hasBytes } : 'bytes after the end';
 }
 
 /** Bytes of the token at `at` with its payload (for arrays, of the header alone); −1 if it is not allowed. */

@@ -3,7 +3,7 @@
 // the prefix. What always holds: what `persisted` was told of survives every crash, or whoever opens the disk
 // is refused because it is damaged; nothing is delivered to the peer of an earlier incarnation.
 
-import { assert } from '../../cluster/assert.ts';
+import { assert, fail } from '../../cluster/assert.ts';
 import type { Index } from '../../cluster/ids.ts';
 import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import {
@@ -169,7 +169,7 @@ export function createDisk(
     for (const operation of operations) {
       if (operation.kind === 'entry') {
         const { entry } = operation;
-        assert(storeEntry(log, entry), `entry ${entry.index} without the one before it`);
+        if (!storeEntry(log, entry)) fail(`entry ${entry.index} without the one before it`);
         first ??= entry.index;
       } else if (operation.kind === 'change') operation.apply();
       else if (operation.event.type === 'persisted') persisted = operation.event;

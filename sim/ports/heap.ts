@@ -2,7 +2,7 @@
 // the same time, what was scheduled first. Nothing in a simulated world happens but by an event of this heap.
 // What always holds: time never goes back; a cancelled event never runs.
 
-import { assert } from '../../cluster/assert.ts';
+import { fail } from '../../cluster/assert.ts';
 import { Heap } from '../../cluster/heap.ts';
 
 /** What a simulated port may do with time. */
@@ -42,7 +42,7 @@ export function createHeap(): SimHeap {
   return {
     nowMs: () => now,
     at(timeMs, run) {
-      assert(Number.isFinite(timeMs), `an event at ${timeMs}`);
+      if (!Number.isFinite(timeMs)) fail(`an event at ${timeMs}`);
       const node: Node = { timeMs: timeMs < now ? now : timeMs, sequence: (sequence += 1), run };
       nodes.push(node);
       return node;

@@ -4,7 +4,7 @@
 // always holds: a peer hears only from peers it counts as members, but for the join protocol; a crashed peer
 // hears nothing; a link without reordering keeps the order of its messages.
 
-import { assert } from '../../cluster/assert.ts';
+import { assert, fail } from '../../cluster/assert.ts';
 import { peerId } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
@@ -106,7 +106,7 @@ export function createNetwork(
     return [...links.values()].flatMap((row) => [...row.values()]);
   }
   function transmit(from: Peer, to: PeerId, plane: Plane, frame: Uint8Array): void {
-    assert(frame.length <= limits.messageBytesMax, `a message of ${frame.length} bytes`);
+    if (frame.length > limits.messageBytesMax) fail(`a message of ${frame.length} bytes`);
     const over = link(from.id, to);
     over.count += 1;
     stats.sent += 1;

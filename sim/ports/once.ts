@@ -43,8 +43,12 @@ class Lately<T> {
   }
 }
 
+/** A frame carries its own decoded message: a WeakMap of so many short-lived keys slows every garbage collection. */
+const decoded = Symbol('decoded');
+type Frame = Uint8Array & { [decoded]?: unknown };
+
 export function createOnce(peers: number): OncePort {
-  const frames = new WeakMap<Uint8Array, unknown>(), entries = new Lately<Reading>();
+  const entries = new Lately<Reading>();
   /** By the state upon which they follow. */
   const steps = new Lately<Map<object, Step>>();
   const effects = new WeakMap<object, Map<string, unknown>>();
@@ -53,16 +57,12 @@ export function createOnce(peers: number): OncePort {
   let commands = 0, messages = 0;
   return {
     compares: true,
-    frame<T>(frame: Uint8Array, read: () => T): T {
-      const known = frames.get(frame);
-      if (known !== undefined) return known as T;
-      const result = read();
-      frames.set(frame, result);
-      return result;
+    frame<T>(frame: Frame, read: () => T): T {
+      return (frame[decoded] ??= read()) as T;
     },
-    wrote(frame, message) {
+    wrote(frame: Frame, message) {
       messages += 1;
-      if (isLarge(peers) || messages % ownOneIn > 0) frames.set(frame, message);
+      if (isLarge(peers) || messages % ownOneIn > 0) frame[decoded] = message;
     },
     entry<T>({ index, data }: { readonly index: number; readonly data: Uint8Array }, read: () => T): T {
       const known = entries.get(index);

@@ -28,13 +28,10 @@ export function parseJson(text: string): ParsedBody | Problem {
 
 /** Members of all objects, by their colons; null where brackets nest so deep that no parser may see it. */
 function countMembers(text: string): number | null {
-  let depth = 0, members = 0, quoted = false;
+  let depth = 0, members = 0;
   for (let at = 0; at < text.length; at++) {
     const c = text.charCodeAt(at);
-    if (quoted) {
-      if (c === 0x5c) at += 1;
-      else if (c === 0x22) quoted = false;
-    } else if (c === 0x22) quoted = true;
+    if (c === 0x22) at = endOfString(text, at) - 1;
     else if (c === 0x3a) members += 1;
     else if (c === 0x7b || c === 0x5b) {
       depth += 1;
@@ -102,9 +99,12 @@ function pathWithin(level: Level | undefined): string {
 
 /** Behind the closing quote of the string that opens at `from`. */
 function endOfString(text: string, from: number): number {
-  let at = from + 1;
-  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return at + 1;
+  for (let at = text.indexOf('"', from + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text[at - backslashes - 1] === '\\') backslashes += 1;
+    if (backslashes % 2 === 0) return at + 1;
+  }
+  return text.length;
 }
 
 function isBeforeColon(text: string, from: number): boolean {

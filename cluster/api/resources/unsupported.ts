@@ -4,7 +4,7 @@
 
 import type { Errors } from './validate.ts';
 import { forbidden } from './validate.ts';
-import { memoize } from '../../memoize.ts';
+import { eachAt } from '../../objects/fields.ts';
 
 export interface Refused {
   /** From the object that the table is for; `name[]` goes into every item of a list. */
@@ -71,23 +71,12 @@ export const idleWarnings = ({ group, kind }: { group: string; kind: string }): 
 
 /** Adds a Forbidden for every field of `object` that the table refuses. `path`: of the object itself. */
 export function refuse(errors: Errors, table: readonly Refused[], object: unknown, path: string): void {
-  for (const rule of table) walk(errors, rule, object, path, stepsOf(rule.path));
-}
-
-const stepsOf = memoize((path) => path.split('.'));
-
-function walk(errors: Errors, rule: Refused, value: unknown, path: string, rest: readonly string[]): void {
-  if (value === undefined || value === null) return;
-  const [step, ...further] = rest;
-  if (step === undefined) {
-    if (!isHarmless(rule, value)) forbidden(errors, path, message(rule, value));
-    return;
+  for (const rule of table) {
+    eachAt(object, rule.path, (value, at) => {
+      if (value === undefined || value === null || isHarmless(rule, value)) return;
+      forbidden(errors, path === '' ? at : `${path}.${at}`, message(rule, value));
+    });
   }
-  const name = step.replace('[]', '');
-  const child = typeof value === 'object' ? (value as Record<string, unknown>)[name] : undefined;
-  const at = path === '' ? name : `${path}.${name}`;
-  if (!step.endsWith('[]')) walk(errors, rule, child, at, further);
-  else if (Array.isArray(child)) child.forEach((item, i) => walk(errors, rule, item, `${at}[${i}]`, further));
 }
 
 function isHarmless(rule: Refused, value: unknown): boolean {

@@ -45,6 +45,15 @@ const obsoleteLabels: ReadonlyMap<unknown, string> = new Map([
 
 const required = 'requiredDuringSchedulingIgnoredDuringExecution';
 const preferred = 'preferredDuringSchedulingIgnoredDuringExecution';
+const labelKeys = [
+  `affinity.nodeAffinity.${required}.nodeSelectorTerms[].matchExpressions[].key`,
+  `affinity.nodeAffinity.${preferred}[].preference.matchExpressions[].key`,
+  'topologySpreadConstraints[].topologyKey',
+];
+const affinityTerms = ['podAffinity', 'podAntiAffinity']
+  .flatMap((kind) => [`affinity.${kind}.${required}[]`, `affinity.${kind}.${preferred}[].podAffinityTerm`]);
+const volumeItems = ['configMap', 'secret', 'downwardAPI']
+  .flatMap((source) => [`${source}.items[]`, `projected.sources[].${source}.items[]`]);
 
 /** The values at these path patterns, each with its concrete path. */
 function find(root: unknown, ...patterns: string[]): [path: string, value: unknown][] {
@@ -69,19 +78,13 @@ function* deprecatedLabels(spec: unknown): Warnings {
   for (const key of Object.keys(fieldsOf(at(spec, 'nodeSelector')))) {
     if (obsoleteLabels.has(key)) yield `nodeSelector[${key}]: ${obsoleteLabels.get(key)}`;
   }
-  const keys = find(spec,
-    `affinity.nodeAffinity.${required}.nodeSelectorTerms[].matchExpressions[].key`,
-    `affinity.nodeAffinity.${preferred}[].preference.matchExpressions[].key`,
-    'topologySpreadConstraints[].topologyKey');
-  for (const [path, key] of keys) {
+  for (const [path, key] of find(spec, ...labelKeys)) {
     if (obsoleteLabels.has(key)) yield `${path}: ${String(key)} is ${obsoleteLabels.get(key)}`;
   }
 }
 
 function* emptySelectors(spec: unknown): Warnings {
-  const terms = ['podAffinity', 'podAntiAffinity']
-    .flatMap((kind) => [`affinity.${kind}.${required}[]`, `affinity.${kind}.${preferred}[].podAffinityTerm`]);
-  for (const [path, term] of find(spec, 'topologySpreadConstraints[]', ...terms)) {
+  for (const [path, term] of find(spec, 'topologySpreadConstraints[]', ...affinityTerms)) {
     if (at(term, 'labelSelector') !== undefined) continue;
     yield `${path}.labelSelector: a null labelSelector results in matching no pod`;
   }
@@ -97,13 +100,11 @@ function* repeatedEntries(spec: unknown): Warnings {
 }
 
 function* volumeProblems(spec: unknown): Warnings {
-  const items = ['configMap', 'secret', 'downwardAPI']
-    .flatMap((source) => [`${source}.items[]`, `projected.sources[].${source}.items[]`]);
   for (const [path, volume] of find(spec, 'volumes[]')) {
     if (at(volume, 'csi') !== undefined) {
       yield `${path}.csi: Shoal does not run CSI drivers, so a pod that mounts this volume will not start`;
     }
-    for (const { value } of repeated(find(volume, ...items), 'path')) yield `${path}: overlapping paths: ${value}`;
+    for (const { value } of repeated(find(volume, ...volumeItems), 'path')) yield `${path}: overlapping paths: ${value}`;
     for (const [where, source] of find(volume, 'projected.sources[]')) {
       if (Object.keys(fieldsOf(source)).length === 0) yield `${path}.${where}: has no sources provided`;
     }
@@ -121,11 +122,12 @@ function* containerProblems(spec: unknown): Warnings {
 
 /** `512m` of memory is half a byte; the author meant `512Mi`. */
 export function* fractionalBytes(owner: unknown, resourcesPath: string): Warnings {
-  for (const list of [`${resourcesPath}.limits`, `${resourcesPath}.requests`]) {
+  for (const list of ['limits', 'requests']) {
+    const amounts = at(at(owner, resourcesPath), list);
     for (const name of ['memory', 'ephemeral-storage', 'storage']) {
-      const amount = textAt(owner, `${list}.${name}`);
+      const amount = textAt(amounts, name);
       if (amount === '' || (parseQuantity(amount)?.nano ?? 0n) % 1_000_000_000n === 0n) continue;
-      yield `${list}[${name}]: fractional byte value "${amount}" is invalid, must be an integer`;
+      yield `${resourcesPath}.${list}[${name}]: fractional byte value "${amount}" is invalid, must be an integer`;
     }
   }
 }
