@@ -24,7 +24,7 @@ import { atLevel } from './logging.ts';
 import type { LogLevel } from './logging.ts';
 import { createLoopWatch } from './loop.ts';
 import { initialNetworkConfig, openTraffic } from './network-settings.ts';
-import { countBuffersWithHeap } from './node-flags.ts';
+import { countBuffersWithHeap, releaseStartupMemory } from './node-flags.ts';
 import { processFigures } from './process-figures.ts';
 import { createAuthority } from './http/certificates.ts';
 import type { KeyPair } from './http/certificates.ts';
@@ -141,6 +141,7 @@ export async function startPeer(dir: string, given: Settings,
       writeSettings(dir, { ...settings, join: null, membership });
     }
   };
+  releaseStartupMemory();
   const peer: Peer = createPeer(ports, { ...config, kubelet, metrics, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);

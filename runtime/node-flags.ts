@@ -4,8 +4,9 @@ import { setFlagsFromString } from 'node:v8';
 
 export const nodeFlags = [
   '--disable-warning=ExperimentalWarning',
-  // MB. A peer at rest takes 150 MB instead of 175; under load it does as much (measured, `npm run bench`).
-  '--max-semi-space-size=8',
+  // In MB. Less costs a busy peer more collections; more takes an idle one past 180 MB.
+  '--max-semi-space-size=16',
+  '--expose-gc',
 ] as const;
 
 /**
@@ -16,4 +17,12 @@ export const nodeFlags = [
 export function countBuffersWithHeap(): void {
   if (!process.versions.v8.startsWith('13.')) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
+
+/**
+ * Loading the modules grows the young generation to its limit, and V8 keeps those pages even when idle. This returns
+ * them to the system. It blocks for about 0.1 s, so it must run before the peer takes part in elections.
+ */
+export function releaseStartupMemory(): void {
+  globalThis.gc?.({ type: 'major', flavor: 'last-resort' });
 }
