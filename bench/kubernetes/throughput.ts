@@ -15,7 +15,7 @@ interface End { readonly host: Host; readonly pid: number; readonly ip: string }
 
 const seconds = 2;
 
-export async function* compareThroughput(rounds = 7): AsyncGenerator<Pair> {
+export async function* compareThroughput(rounds = 15): AsyncGenerator<Pair> {
   const cluster = await startHostCluster({ lans: [0, 0] });
   const plain = await startHosts({ lans: [0, 0], docker: false });
   try {

@@ -114,7 +114,8 @@ function filterChains({ hasTunnel }: RulesetInput): readonly TableObject[] {
 function guardChains({ bridge, subnet, onLoopback, hasTunnel }: RulesetInput): readonly TableObject[] {
   const hook = 'filter hook prerouting priority -150', fromPod = `iifname "${bridge}"`;
   const pods = chain('guard-pods', [
-    ...subnet === null ? [] : [`${fromPod} ip saddr != @local-pods drop`],
+    // Every packet passes this rule, and comparing a prefix is cheaper than a lookup in `local-pods`.
+    ...rangeElements(subnet === null ? [] : [subnet]).map((range) => `${fromPod} ip saddr != ${range} drop`),
     // After masquerading, a pod's packet would pass for this node's own tunnel traffic.
     ...hasTunnel ? [`${fromPod} ip daddr @nodes udp dport ${vxlanPort} drop`] : [],
   ], hook);

@@ -16,7 +16,8 @@ export function enableSysctl(path: string): void {
 export async function allowForwarding(names: KernelNames): Promise<void> {
   enableSysctl('net/ipv4/ip_forward');
   for (const [program, listing] of await forwardChains()) {
-    for (const rule of acceptRules(names)) {
+    // Each goes to the top of the chain, so the rules that match most packets end up first.
+    for (const rule of acceptRules(names).toReversed()) {
       if (!listing.includes(rule)) await run(program, ['-w', '-I', 'FORWARD', ...rule.split(' ')]);
     }
   }
