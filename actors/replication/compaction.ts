@@ -46,7 +46,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   }
 
   function begin(): void {
-    const of = meta(), chunks = core.once.pieces(contentsOf(core.state), () => encodeChunks(core.state));
+    const of = meta(), chunks = core.once.pieces(contentsOf(core.state), () => encodeChunks(core.state, core.once.json));
     under = of;
     savedLevel = levelOf(core.state);
     entries = 0;

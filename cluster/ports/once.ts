@@ -19,6 +19,8 @@ export interface OncePort {
   next<T>(state: object, entry: Entry, work: () => T): T;
   /** The pieces of this very state's snapshot. */
   pieces(state: object, encode: () => Iterable<Uint8Array>): Iterable<Uint8Array>;
+  /** The JSON of a stored object, where it is worth keeping for the next snapshot. */
+  readonly json?: (object: object) => string;
   /** What a snapshot's bytes hold. */
   snapshot<T extends object>(data: Uint8Array, read: () => T): T;
   /** Somebody compares states by their digests, so these have to be kept. */

@@ -53,7 +53,7 @@ export const encodeState = (state: State): Uint8Array => joined([...encodeChunks
  * The snapshot in pieces of about 256 KiB, each encoded when it is asked for, within a few ms: of the
  * state as it is at this call, whatever is applied meanwhile.
  */
-export function encodeChunks(state: State): Generator<Uint8Array, void, void> {
+export function encodeChunks(state: State, json = jsonOnce): Generator<Uint8Array, void, void> {
   const { windows, digest, serviceCidr, level, levelIndex } = contentsOf(state);
   const head: Head = {
     format: formatAt(level), ...level === featureLevels.initial ? {} : { level, levelIndex },
@@ -61,13 +61,13 @@ export function encodeChunks(state: State): Generator<Uint8Array, void, void> {
     windows: inUse(windows).map(writtenFrom),
     objects: state.objects.size,
   };
-  return chunksOf(`${JSON.stringify(head)}\n`, inTurn(state));
+  return chunksOf(linesFrom(`${JSON.stringify(head)}\n`, inTurn(state), json));
 }
 
-function* chunksOf(head: string, objects: Iterable<Keyed>): Generator<Uint8Array, void, void> {
+function* chunksOf(lines: Iterable<string>): Generator<Uint8Array, void, void> {
   const encoder = new TextEncoder();
   let chunk = new Uint8Array(chunkBytes), filled = 0;
-  for (const line of linesFrom(head, objects)) {
+  for (const line of lines) {
     let { read, written } = encoder.encodeInto(line, chunk.subarray(filled));
     if (read < line.length) {
       if (filled > 0) yield chunk.subarray(0, filled);
@@ -81,9 +81,9 @@ function* chunksOf(head: string, objects: Iterable<Keyed>): Generator<Uint8Array
   if (filled > 0) yield chunk.subarray(0, filled);
 }
 
-function* linesFrom(head: string, objects: Iterable<Keyed>): Generator<string, void, void> {
+function* linesFrom(head: string, objects: Iterable<Keyed>, json: typeof jsonOnce): Generator<string, void, void> {
   yield head;
-  for (const { key, object } of objects) yield `[${JSON.stringify(key)},${jsonOnce(object)}]\n`;
+  for (const { key, object } of objects) yield `[${JSON.stringify(key)},${json(object)}]\n`;
 }
 
 /** The pieces as one. */

@@ -5,7 +5,7 @@
 import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../cluster/objects/job.ts';
 import type { Job } from '../../cluster/objects/job.ts';
-import { controllerOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
+import { controllerOf, keyOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
 } from '../../cluster/objects/types.ts';
@@ -285,11 +285,10 @@ function services(state: State): string | null {
       .flatMap(({ addresses }) => addresses).sort();
     if (wanted.join() !== found.join()) return `service ${name} has the endpoints ${found}, not ${wanted}`;
   }
-  for (const { key, object } of everything(state)) {
-    if (splitKey(key).resource !== resources.endpointSlices) continue;
+  for (const object of list(state, resources.endpointSlices)) {
     const owner = object.metadata.ownerReferences?.[0];
     if (owner !== undefined && !isThere(state, owner.uid)) {
-      return `endpoint slice ${key} has lost its service`;
+      return `endpoint slice ${keyOf(resources.endpointSlices, object)} has lost its service`;
     }
   }
   return null;

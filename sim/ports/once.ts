@@ -54,6 +54,7 @@ export function createOnce(peers: number): OncePort {
   const effects = new WeakMap<object, Map<string, unknown>>();
   /** By the state, and back: what each of them holds. */
   const snapshots = new WeakMap<object, readonly Uint8Array[]>(), held = new WeakMap<Uint8Array, object>();
+  const texts = new WeakMap<object, string>();
   let commands = 0, messages = 0;
   return {
     compares: true,
@@ -89,6 +90,11 @@ export function createOnce(peers: number): OncePort {
       let known = snapshots.get(state);
       if (known === undefined) snapshots.set(state, known = [joined([...encode()])]);
       return known;
+    },
+    json(object) {
+      let text = texts.get(object);
+      if (text === undefined) texts.set(object, text = JSON.stringify(object));
+      return text;
     },
     snapshot<T extends object>(data: Uint8Array, read: () => T): T {
       let known = held.get(data);

@@ -77,12 +77,12 @@ type Reply = { readonly done: Outcome | Recording } | { readonly error: string }
 interface Waiting { done(reply: Outcome | Recording): void; fail(error: Error): void }
 
 /** Most of what a run makes is forgotten soon: with V8's usual 16 MB more of it outlives a collection. */
-const youngSpace = '--max-semi-space-size=64';
+const heapFlags = ['--max-semi-space-size=64', '--initial-old-space-size=256'];
 
 export function startWorker({ launch, limitMs: fixedMs, file = mainFile }: WorkerOptions): Worker {
   const child = fork(file, ['worker'], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'], serialization: 'advanced',
-    execArgv: [youngSpace, ...launch.execArgv], env: launch.env,
+    execArgv: [...heapFlags, ...launch.execArgv], env: launch.env,
   });
   let waiting: Waiting | null = null;
   let lost: JobLost | null = null;

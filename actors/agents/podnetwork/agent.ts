@@ -50,7 +50,7 @@ export function createPodNetworkAgent(services: PeerServices): Agent | null {
     changes(concerns) {
       const hasNewPod = concerns.pods.get(name)?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
       if (hasNewPod) actor.send({ type: 'pod-added' });
-      else if (affectsPlan(concerns)) actor.send({ type: 'changed' });
+      else if (actor.snapshot().value === 'configured' && affectsPlan(concerns)) actor.send({ type: 'changed' });
     },
     stop: () => actor.stop(),
   };

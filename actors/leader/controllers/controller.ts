@@ -178,6 +178,7 @@ const machine = setup({
     },
   },
   guards: {
+    hasNewKey: ({ context, event }) => event.type === 'keys' && event.keys.some((key) => !(key in context.queue.items)),
     fenced: ({ context }) => context.fenced,
     full: ({ context }) => context.inFlight >= limits.controllerCommandsInFlightMax,
     ready: ({ context }) => hasReady(context.queue, context.nowMs()) || context.worker.walks(context),
@@ -207,7 +208,8 @@ const machine = setup({
       }),
       exit: cancel('due'),
       on: {
-        keys: { actions: 'add', target: 'deciding' },
+        // The common case skips `deciding`, which halves the cost of waking up.
+        keys: [{ guard: 'hasNewKey', actions: 'add', target: 'turning' }, { actions: 'add', target: 'deciding' }],
         outcome: { actions: 'settle', target: 'deciding' },
         answered: { actions: 'settle', target: 'deciding' },
         due: { target: 'deciding' },

@@ -21,6 +21,7 @@ import type { Change, Op } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
 import { hasFinalizer } from '../../../cluster/objects/finalizers.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
 
 export const garbageController: ControllerDefinition = {
   name: 'garbage',
@@ -40,6 +41,7 @@ const matters = (object: KubeObject): boolean =>
 
 function concerned(state: State, { type, key, object, previous }: Change): readonly string[] {
   if (splitKey(key).resource === resources.events && !matters(object)) return [];
+  if (type === 'MODIFIED' && staysOwned(state, object, previous)) return [];
   const keys: string[] = type !== 'DELETED' && matters(object) ? [key] : [];
   const now = type === 'DELETED' || waits(object);
   if (now && (previous === null || type === 'DELETED' || !waits(previous))) {
@@ -52,6 +54,13 @@ function concerned(state: State, { type, key, object, previous }: Change): reado
     if (owner !== null) keys.push(owner);
   }
   return keys;
+}
+
+/** True for most updates, such as those of a pod's status, which leave nothing to collect. */
+function staysOwned(state: State, object: KubeObject, previous: KubeObject | null): boolean {
+  const owners = object.metadata.ownerReferences;
+  return !isMarked(object) && sameContent(owners, previous?.metadata.ownerReferences)
+    && (owners ?? []).every((owner) => standing(state, owner, object) === 'solid');
 }
 
 export function ownerKey(state: State, reference: OwnerReference, dependent: KubeObject): ObjectKey | null {

@@ -24,11 +24,10 @@ import { isResized } from '../../../cluster/objects/requests.ts';
 const watched = [
   resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, resources.pods,
 ];
-const prefixes = watched.map((resource) => `${resource}/`);
 
 /** Most changes are of other kinds: they need not wake the scheduler. */
 export function concerns({ key }: Change): boolean {
-  return prefixes.some((prefix) => key.startsWith(prefix));
+  return watched.includes(splitKey(key).resource);
 }
 
 /** All that concerns the scheduler, as if it had just been made, and each as it is when its turn comes. */
