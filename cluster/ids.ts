@@ -1,6 +1,8 @@
 // Names of things, as branded strings and numbers, so that one can never be passed for another.
 // A brand exists only for the type checker: at run time each of these is a plain string or number.
 
+import { memoize } from './memoize.ts';
+
 declare const brand: unique symbol;
 type Brand<T, Name extends string> = T & { readonly [brand]: Name };
 
@@ -43,6 +45,9 @@ interface KeyParts {
   readonly name: string;
 }
 
+/** V8 interns property names, so the result is compared with a constant by address instead of by its characters. */
+const internedResource = memoize((text) => Object.keys({ [text]: 0 })[0] as ResourceName);
+
 /** Dozens hear of each change, one after the other, and each takes its key apart: so the last is kept. */
 let lastKey = '', lastParts = partsOf('//' as ObjectKey);
 
@@ -58,7 +63,7 @@ export function splitKey(key: ObjectKey): KeyParts {
 function partsOf(key: ObjectKey): KeyParts {
   const second = key.indexOf('/', key.indexOf('/') + 1), third = key.indexOf('/', second + 1);
   return {
-    resource: key.slice(0, second) as ResourceName, namespace: key.slice(second + 1, third),
+    resource: internedResource(key.slice(0, second)), namespace: key.slice(second + 1, third),
     name: key.slice(third + 1),
   };
 }

@@ -208,8 +208,7 @@ const randomOf = (ports: Ports): Random => fromU32(() => ports.random.u32());
 
 /** A UUID v4 from the random port. */
 export function uuid(random: Random): string {
-  const hex = hexOf(random.u32()) + hexOf(random.u32()) + hexOf(random.u32()) + hexOf(random.u32());
-  const variant = ((parseInt(hex[16] ?? '0', 16) & 3) | 8).toString(16);
-  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${
-    hex.slice(20)}`;
+  const first = hexOf(random.u32()), version = hexOf(random.u32() & 0xffff0fff | 0x4000);
+  const variant = hexOf(random.u32() & 0x3fffffff | 0x80000000), last = hexOf(random.u32());
+  return `${first}-${version.slice(0, 4)}-${version.slice(4)}-${variant.slice(0, 4)}-${variant.slice(4)}${last}`;
 }

@@ -9,6 +9,7 @@ import type { PageDone, StatsPages } from '../agents/stats/pages.ts';
 import type { Core } from '../core/core.ts';
 import { senderOf } from '../core/send.ts';
 import { peerOf } from './streams.ts';
+import { utf8Length } from '../../cluster/objects/text.ts';
 
 export interface KubeletPages {
   get(node: string, path: string, respond: (response: ApiResponse) => void): void;
@@ -39,7 +40,7 @@ export function createKubeletPages(core: Core, local: StatsPages, lives: (peer: 
 
   function serve(to: PeerId, id: string, path: string): void {
     local(path, (status, text) => {
-      const fits = new TextEncoder().encode(text).length <= kubeletPageLimits.pageBytesMax;
+      const fits = utf8Length(text) <= kubeletPageLimits.pageBytesMax;
       const tooLarge = { status: 502, text: "the page is too large to relay; get it from the node's own peer" };
       send(to, { kind: 'page-reply', id, ...fits ? { status, text } : tooLarge });
     });

@@ -1,6 +1,6 @@
-// Decodes text files as editors and shells save them.
+// Between text and bytes.
 
-/** UTF-8, or UTF-16 with a byte order mark, which is dropped. Null if the bytes are neither. */
+/** A file as editors save it: UTF-8, or UTF-16 with a byte order mark, which is dropped. Null if the bytes are neither. */
 export function decodeText(bytes: Uint8Array): string | null {
   let encoding = 'utf-8';
   if (bytes[0] === 0xff && bytes[1] === 0xfe) encoding = 'utf-16le';
@@ -11,3 +11,7 @@ export function decodeText(bytes: Uint8Array): string | null {
     return null;
   }
 }
+
+/** The size in UTF-8. ASCII text is measured without encoding it. */
+export const utf8Length = (text: string): number =>
+  (/[\u0080-\uffff]/.test(text) ? new TextEncoder().encode(text).length : text.length);

@@ -1,6 +1,7 @@
 // Times as Kubernetes writes them: RFC 3339, UTC, whole seconds, or microseconds in a field for them.
 
 import { limits } from '../limits.ts';
+import { memoize } from '../memoize.ts';
 
 /** Writes within one second all ask for the same text. */
 let last = { second: Number.NaN, text: '' };
@@ -17,6 +18,13 @@ export function rfc3339(wallMs: number): string {
  * what is finer is cut off. Null for what is no RFC 3339 time.
  */
 export function canonicalTime(text: string, micro: boolean): string | null {
+  return micro ? normalize(text, true) : inWholeSeconds(text);
+}
+
+/** Every update of an object carries its old timestamps again. */
+const inWholeSeconds = memoize((text) => normalize(text, false));
+
+function normalize(text: string, micro: boolean): string | null {
   const [, whole, fraction = '', zone] =
     /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
   const ms = whole === undefined ? null : parseTime(`${whole}${zone ?? ''}`);

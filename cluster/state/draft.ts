@@ -57,7 +57,8 @@ export class Draft {
 
   /** The object as it will be stored, or as it was last; or why the whole command is refused. */
   carryOut(op: Op): KubeObject | Refusal {
-    const { key } = op, target: Target = { key, ...splitKey(key), current: this.#get(key) };
+    const { key } = op, { resource, namespace, name } = splitKey(key);
+    const target: Target = { key, resource, namespace, name, current: this.#get(key) };
     switch (op.op) {
       case 'create': return this.#create(target, op.object);
       case 'update': return this.#update(target, op.object, op.expect ?? {});

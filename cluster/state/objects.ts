@@ -17,13 +17,13 @@ export class Objects {
   readonly #trees: readonly Tree<KubeObject>[];
   readonly size: number;
 
-  private constructor(places: ReadonlyMap<string, number>, trees: readonly Tree<KubeObject>[]) {
+  private constructor(places: ReadonlyMap<string, number>, trees: readonly Tree<KubeObject>[], size: number) {
     this.#places = places;
     this.#trees = trees;
-    this.size = trees.reduce((sum, { size }) => sum + size, 0);
+    this.size = size;
   }
 
-  static readonly none = new Objects(new Map(), []);
+  static readonly none = new Objects(new Map(), [], 0);
 
   get(key: ObjectKey): KubeObject | undefined { return this.#of(resourceOf(key))?.get(key); }
 
@@ -32,8 +32,9 @@ export class Objects {
     const resource = resourceOf(key), known = this.#places.get(resource), at = known ?? this.#trees.length;
     const places = known === undefined ? new Map(this.#places).set(resource, at) : this.#places;
     const before = this.#trees[at] ?? Tree.empty as Tree<KubeObject>, trees = [...this.#trees];
-    trees[at] = object === null ? before.without(key) : before.with(key, object);
-    return new Objects(places, trees);
+    const after = object === null ? before.without(key) : before.with(key, object);
+    trees[at] = after;
+    return new Objects(places, trees, this.size + after.size - before.size);
   }
 
   /** Of one namespace, or of all. */

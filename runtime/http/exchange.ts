@@ -78,7 +78,7 @@ export function http2Exchange(
   stream: ServerHttp2Stream, headers: IncomingHttpHeaders, raw: readonly string[],
 ): Exchange {
   const gone = (): boolean => stream.destroyed || stream.closed;
-  stream.on('error', () => stream.destroy());
+  stream.on('error', destroyStream).on('close', dropListeners);
   return {
     method: String(headers[':method'] ?? 'GET'), target: String(headers[':path'] ?? '/'), headers,
     values: (name) => raw.filter((_, at) => at % 2 === 1 && raw[at - 1] === name),
@@ -113,6 +113,15 @@ export function http2Exchange(
     destroy: () => { stream.destroy(); },
     abort: () => { stream.destroy(new Error('the response is incomplete')); },
   };
+}
+
+function destroyStream(this: ServerHttp2Stream): void {
+  this.destroy();
+}
+
+/** A closed stream lives until the next major collection. Its listeners would keep the whole request alive with it. */
+function dropListeners(this: ServerHttp2Stream): void {
+  this.removeAllListeners().on('error', destroyStream);
 }
 
 /** Headers may hold what others said, as webhooks do: what HTTP can't carry costs this one answer. */

@@ -11,6 +11,7 @@ export interface IdleConnections {
 
 export function createIdleConnections(idleMs: number): IdleConnections {
   const connections = new Map<string, { requests: number; readonly timer: NodeJS.Timeout }>();
+  const keys = new WeakMap<Socket, string>();
   return {
     add(socket) {
       const key = keyOf(socket);
@@ -26,7 +27,9 @@ export function createIdleConnections(idleMs: number): IdleConnections {
       });
     },
     use(socket) {
-      const connection = connections.get(keyOf(socket));
+      let key = keys.get(socket);
+      if (key === undefined) keys.set(socket, key = keyOf(socket));
+      const connection = connections.get(key);
       if (connection === undefined) return () => {};
       connection.requests += 1;
       return () => {

@@ -266,6 +266,7 @@ const anonymous: UserInfo = { name: 'system:anonymous', groups: ['system:unauthe
 
 /** Source: RFC 6750, section 2.1; apiserver authentication/request/bearertoken. */
 function bearerToken(header: string | undefined): string | null {
-  const [scheme = '', token = ''] = (header ?? '').trim().split(' ', 2);
+  if (header === undefined) return null;
+  const [scheme = '', token = ''] = header.trim().split(' ', 2);
   return scheme.toLowerCase() === 'bearer' && token !== '' ? token : null;
 }

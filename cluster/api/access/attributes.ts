@@ -35,8 +35,17 @@ export interface Asked { readonly method: string; readonly path: string }
 
 const namespaceSubresources = ['status', 'finalize'];
 
-export function attributesOf(asked: Asked, query: Query): Attributes {
-  const { method, path } = asked, parts = partsOf(path);
+/** Fairness, auditing and authorization ask about the same request in turn. */
+let last: Asked & { readonly attributes: Attributes } | null = null;
+
+export function attributesOf({ method, path }: Asked, query: Query): Attributes {
+  if (query.size > 0) return parse(method, path, query);
+  if (last?.path !== path || last.method !== method) last = { method, path, attributes: parse(method, path, query) };
+  return last.attributes;
+}
+
+function parse(method: string, path: string, query: Query): Attributes {
+  const parts = pathSegments(path);
   const ofPath: PathAttributes = { verb: method.toLowerCase(), path };
   if (parts === null) return ofPath;
   const [root] = parts, core = root === 'api';

@@ -29,6 +29,7 @@ interface Claim {
 
 /** Who the sender acts as; null where it acts as itself. */
 export function impersonated({ headers, user }: ApiRequest, state: State): UserInfo | Problem | null {
+  if (!Object.keys(headers).some((name) => name.startsWith('impersonate-'))) return null;
   const claims = claimsOf(headers);
   if (claims.length === 0) return null;
   if (claims[0]?.kind !== 'User' && claims[0]?.kind !== 'ServiceAccount') {

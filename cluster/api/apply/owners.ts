@@ -23,6 +23,7 @@ import { isObject } from '../../objects/json.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { memoize } from '../../memoize.ts';
+import { utf8Length } from '../../objects/text.ts';
 
 /** How a write comes to its owners: by what it changes, or as the apply has found them. */
 export type Owning =
@@ -80,7 +81,7 @@ function agentOf(userAgent: string | undefined): string {
   let name = '', bytes = 0;
   for (const character of (userAgent ?? '').split('/')[0] ?? '') {
     if (!isPrintable(character)) continue;
-    bytes += new TextEncoder().encode(character).length;
+    bytes += utf8Length(character);
     if (bytes > limits.fieldManagerBytesMax) break;
     name += character;
   }

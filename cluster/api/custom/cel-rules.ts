@@ -26,6 +26,7 @@ import type { Value } from '../cel/values.ts';
 import { isObject } from '../../objects/json.ts';
 import type { Json } from '../../objects/json.ts';
 import { shortened } from '../resources/validate.ts';
+import { utf8Length } from '../../objects/text.ts';
 
 // ── compiled ─────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -251,7 +252,7 @@ function outcome(
   const saying = new Meter(), said = says === null ? null : evaluate(says, bindings, saying);
   to.budget.left -= saying.cost;
   const message = typeof said === 'string' ? said.trim() : '';
-  const bytes = new TextEncoder().encode(message).length;
+  const bytes = utf8Length(message);
   if (message !== '' && !/[\n\r]/.test(message) && bytes <= limits.celMessageBytesMax) return message;
   return (given.message ?? '') === '' ? `failed rule: ${shown}` : shown;
 }

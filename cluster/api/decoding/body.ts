@@ -13,6 +13,7 @@ import type { Problem } from '../../protocol/status.ts';
 import type { Json, ParsedBody } from '../../objects/json.ts';
 import { isYamlError, readYaml } from '../../objects/yaml.ts';
 import type { YamlPath } from '../../objects/yaml.ts';
+import { memoize } from '../../memoize.ts';
 
 export type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 export { isObject } from '../../objects/json.ts';
@@ -21,8 +22,9 @@ const textTypes = 'application/json, application/yaml';
 const offered = `${textTypes}, ${protobufType}`;
 
 /** The media type of a content-type header, without its parameters. */
-export const mediaType = (header: string | undefined): string =>
-  (header ?? '').split(';')[0]?.trim().toLowerCase() ?? '';
+export const mediaType = (header: string | undefined): string => withoutParameters(header ?? '');
+
+const withoutParameters = memoize((header) => header.split(';')[0]?.trim().toLowerCase() ?? '');
 
 export function parseBody(body: Uint8Array | null, contentType: string | undefined): ParsedBody | Problem {
   const type = mediaType(contentType);

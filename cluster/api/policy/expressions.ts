@@ -26,6 +26,7 @@ import type { JsonFields, Value } from '../cel/values.ts';
 import type { KubeObject, Namespace } from '../../objects/types.ts';
 import { limits } from '../../limits.ts';
 import type { Admission } from './attributes.ts';
+import { utf8Length } from '../../objects/text.ts';
 
 // ── types ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -234,6 +235,6 @@ export function evaluated(
 export function messageOf(value: Value | Fault | 'out of budget' | undefined): string {
   if (typeof value !== 'string' || value === 'out of budget') return '';
   const message = value.trim();
-  const tooLong = new TextEncoder().encode(message).length > limits.celMessageBytesMax;
+  const tooLong = utf8Length(message) > limits.celMessageBytesMax;
   return tooLong || message.includes('\n') ? '' : message;
 }

@@ -10,6 +10,7 @@ import { validateFrozen, validateKeys } from './datamap.ts';
 import { kind } from './kind.ts';
 import { invalid, sortedEntries, tooLong } from './validate.ts';
 import type { Errors } from './validate.ts';
+import { utf8Length } from '../../objects/text.ts';
 
 export const configMap: Resource = kind({
   group: '', version: 'v1', resource: 'configmaps', singular: 'configmap', kind: 'ConfigMap',
@@ -32,14 +33,13 @@ function validate(object: KubeObject, old: KubeObject | null): readonly StatusCa
   let bytes = 0;
   validateKeys(errors, 'data', data);
   validateKeys(errors, 'binaryData', binaryData);
-  const encoder = new TextEncoder();
   for (const [key, value] of sortedEntries(data)) {
     const badTiming = isTimingsConfigMap(object) ? timingError(key, value) : null;
     if (badTiming !== null) invalid(errors, `data[${key}]`, value, badTiming);
     if (binaryData !== undefined && Object.hasOwn(binaryData, key)) {
       invalid(errors, `data[${key}]`, key, 'duplicate of key present in binaryData');
     }
-    bytes += encoder.encode(value).length;
+    bytes += utf8Length(value);
   }
   for (const [key, value] of sortedEntries(binaryData)) {
     const decoded = decodeBase64(value);

@@ -95,9 +95,8 @@ export function sameJson(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   const left = a as Record<string, unknown>, right = b as Record<string, unknown>;
-  const keys = new Set([...Object.keys(left), ...Object.keys(right)]);
-  for (const key of keys) if (!sameJson(left[key], right[key])) return false;
-  return true;
+  return Object.keys(left).every((key) => sameJson(left[key], right[key]))
+    && Object.keys(right).every((key) => right[key] === undefined || Object.hasOwn(left, key));
 }
 
 /** Entries of a string map in the order of its keys, so that errors come in the same order everywhere. */

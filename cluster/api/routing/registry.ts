@@ -53,17 +53,15 @@ export function registryOf(state: State): Registry {
 const apiVersionOf = ({ group, version }: Resource): string => group === '' ? version : `${group}/${version}`;
 
 export function createRegistry(resources: readonly Resource[]): Registry {
-  const byPath = new Map<string, Resource>(), byKind = new Map<string, Resource>();
+  const byPlural = Map.groupBy(resources, ({ resource }) => resource), byKind = new Map<string, Resource>();
   // The first of two equal names wins: no definition takes a built-in kind's place.
   for (const resource of resources.toReversed()) {
-    const apiVersion = apiVersionOf(resource);
-    byPath.set(`${apiVersion}/${resource.resource}`, resource);
-    byKind.set(`${apiVersion}/${resource.kind}`, resource);
+    byKind.set(`${apiVersionOf(resource)}/${resource.kind}`, resource);
   }
   let grouped: readonly GroupVersion[] | null = null;
   return {
     find: (group, version, plural) =>
-      byPath.get(group === '' ? `${version}/${plural}` : `${group}/${version}/${plural}`) ?? null,
+      byPlural.get(plural)?.find((each) => each.group === group && each.version === version) ?? null,
     byKind: (apiVersion, kind) => byKind.get(`${apiVersion}/${kind}`) ?? null,
     all: () => resources,
     groupVersions: () => grouped ??= groupVersionsOf(resources),

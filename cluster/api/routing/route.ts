@@ -37,12 +37,20 @@ export const reviews = [
 export const isLocal = (kind: (typeof reviews)[number]['kind']): boolean =>
   kind === 'LocalSubjectAccessReview';
 
+/** A request is routed twice in a row: to learn how fresh the state must be, and to be answered. */
+let last: { readonly path: string; readonly registry: Registry; readonly route: Route | Problem } | null = null;
+
 export function route(path: string, registry: Registry): Route | Problem {
+  if (last?.path !== path || last.registry !== registry) last = { path, registry, route: resolve(path, registry) };
+  return last.route;
+}
+
+function resolve(path: string, registry: Registry): Route | Problem {
   const parts = pathSegments(path);
   if (parts === null) return badRequest('the path has invalid percent-encoding');
   // What follows `proxy` is the backend's path.
   const proxied = splitProxyPath(path);
-  if (proxied !== null && proxied.path !== '') return route(proxied.prefix, registry);
+  if (proxied !== null && proxied.path !== '') return resolve(proxied.prefix, registry);
   if (parts.some((part) => part.includes('/') || part.includes('\0'))) return noSuchPath();
   const [root, ...rest] = parts;
   if (root === 'api' && rest[0] === 'v1' && rest.length > 1) {

@@ -90,8 +90,12 @@ const ownFields = [
 
 /** What a client may say of a new object's metadata; the rest is the API's. */
 export function clientMetadata(given: Partial<ObjectMeta>): Partial<ObjectMeta> {
-  const kept = ownFields.map((field) => [field, given[field]] as const);
-  return Object.fromEntries(kept.filter(([, value]) => value !== undefined && value !== ''));
+  const kept: Record<string, unknown> = {};
+  for (const field of ownFields) {
+    const value = given[field];
+    if (value !== undefined && value !== '') kept[field] = value;
+  }
+  return kept;
 }
 
 /** The metadata of an update: what the client may change from it, all else from the stored object. */

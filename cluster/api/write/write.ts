@@ -33,6 +33,7 @@ import { isObject } from '../../objects/json.ts';
 import type { JsonObject, ParsedBody } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { jsonBytesBound } from './size-bound.ts';
+import { utf8Length } from '../../objects/text.ts';
 
 export type { Writing } from '../model/writing.ts';
 
@@ -133,7 +134,7 @@ export function writeOptions(query: Query, kind: string): WriteOptions | Problem
 export function managerCauses(manager: string, field: string): readonly StatusCause[] {
   const errors: Errors = [];
   if (manager.length > limits.fieldManagerBytesMax / 4
-    && new TextEncoder().encode(manager).length > limits.fieldManagerBytesMax) {
+    && utf8Length(manager) > limits.fieldManagerBytesMax) {
     tooLong(errors, field, limits.fieldManagerBytesMax);
   }
   let at = 0;
@@ -174,7 +175,7 @@ export function sizeProblem(object: KubeObject): Problem | null {
   const { objectBytesMax } = limits;
   // Three bytes of UTF-8 hold any UTF-16 unit: most objects need not be encoded to know that they fit.
   if (text.length * 3 <= objectBytesMax) return null;
-  return new TextEncoder().encode(text).length <= objectBytesMax ? null : tooLarge(objectBytesMax);
+  return utf8Length(text) <= objectBytesMax ? null : tooLarge(objectBytesMax);
 }
 
 /** The object, if need be without its managedFields; of an apply they are the point, and it is refused. */
