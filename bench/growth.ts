@@ -4,7 +4,7 @@
 
 import { startCluster, until } from '../test/e2e/cluster.ts';
 import type { TestPeer } from '../test/e2e/cluster.ts';
-import { count, printTable, ratio, sizeFrom } from './figures.ts';
+import { count, median, printTable, sizeFrom, spread } from './figures.ts';
 import { openApi } from './kubernetes/api.ts';
 import type { Api } from './kubernetes/api.ts';
 import { withFakeNodes, zoneLabel } from './kubernetes/fake-nodes.ts';
@@ -14,16 +14,20 @@ import { cpuMs, residentBytes } from './process.ts';
 type Figures = Map<string, number>;
 
 const path = '/api/v1/namespaces/default/pods';
-const podsPerNode = 50, applications = 50, clients = 128, pageSize = 500, bindTimeoutMs = 300_000;
+const roundCount = 3, podsPerNode = 50, applications = 50, clients = 128, pageSize = 500, bindTimeoutMs = 300_000;
 
 export async function benchGrowth(): Promise<void> {
   const most = sizeFrom('SHOAL_BENCH_PODS', 100_000), tenth = Math.ceil(most / 10);
-  const small = await inNewCluster(tenth), large = await inNewCluster(most);
-  const rows = [...small].map(([name, before]) => {
-    const after = large.get(name) ?? 0;
-    return [name, count(before), count(after), ratio(after, before)];
+  const rounds: (readonly [small: Figures, large: Figures])[] = [];
+  for (let round = 0; round < roundCount; round += 1) rounds.push([await inNewCluster(tenth), await inNewCluster(most)]);
+  const rows = [...rounds[0]?.[0].keys() ?? []].map((name) => {
+    const pairs = rounds.map(([small, large]) => ({ before: small.get(name) ?? 0, after: large.get(name) ?? 0 }));
+    return [
+      name, count(median(pairs.map(({ before }) => before))), count(median(pairs.map(({ after }) => after))),
+      spread(pairs.map(({ before, after }) => after / before), (growth) => growth.toFixed(1)),
+    ];
   });
-  printTable('Ten times the pods on ten times the nodes', ['pods', count(tenth), count(most), 'growth'], rows);
+  printTable('Ten times the pods on ten times the nodes', ['pods', count(tenth), count(most), 'growth: median (min to max)'], rows);
 }
 
 async function inNewCluster(pods: number): Promise<Figures> {

@@ -28,7 +28,7 @@ export async function benchKubernetes(args: readonly string[]): Promise<void> {
     .addArgument(new Argument('[parts...]', 'what to measure').choices(parts).default(parts, 'all'))
     .option('--image <name>', 'a busybox image that its node has', 'busybox:1.36')
     .addOption(new Option('--runtime <name>', 'Shoal\'s runtime').choices(['containerd', 'docker']).default('containerd'))
-    .option('--rounds <n>', 'rounds of each workload (default: 3, or 1 with constraints)', parseRounds)
+    .option('--rounds <n>', 'rounds of each workload (default: 3, but 15 of network and 1 of the slowest)', parseRounds)
     .option('--follower', 'send requests to one of Shoal\'s followers instead of its leader')
     .action(compare)
     .parseAsync(args, { from: 'user' });

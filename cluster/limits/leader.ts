@@ -44,6 +44,8 @@ export const leaderLimits = {
   endpointsPerSliceMax: 100,
   /** Objects that one command of the garbage, namespace or event collector removes. */
   collectedPerCommand: 64,
+  /** Expired Events or surplus ended pods that are removed before they are looked for again. */
+  collectedPerScan: 1_024,
   eventCollectionIntervalMs: 30_000,
   /** The shortest time between two updates of a node's routes, so that a burst of changes shares one. */
   routesSettleMs: 50,

@@ -1,13 +1,14 @@
 // Events (the Kubernetes object) that are older than their time to live go, a bounded batch at a time.
 // What always holds: an Event that was said again lives on from then.
 
-import { deleteOp, resources } from '../../../cluster/objects/objects.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { KubeEvent } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { deletionSteps } from './bulk-deletion.ts';
 
 export const eventController: ControllerDefinition = {
   name: 'event-ttl',
@@ -25,9 +26,7 @@ function lastSaidMs(event: KubeEvent): number {
 }
 
 export function expire(state: State, _: string, { nowWallMs }: ReconcileContext): Reconciliation {
-  const old = list<KubeEvent>(state, resources.events)
-    .filter((event) => lastSaidMs(event) + limits.eventTtlMs <= nowWallMs)
-    .slice(0, limits.collectedPerCommand);
-  if (old.length === 0) return { steps: [], requeueAfterMs: limits.eventCollectionIntervalMs };
-  return { steps: [{ ops: old.map((event) => deleteOp(resources.events, event)) }] };
+  const old = list<KubeEvent>(state, resources.events).values()
+    .filter((event) => lastSaidMs(event) + limits.eventTtlMs <= nowWallMs);
+  return { steps: deletionSteps(resources.events, old), requeueAfterMs: limits.eventCollectionIntervalMs };
 }

@@ -48,16 +48,9 @@ export function emptyNamespace(state: State, key: string, context: ReconcileCont
   const waitMs = (parseTime(namespace.metadata.deletionTimestamp) ?? 0) + limits.namespaceGraceMs - context.nowWallMs;
   // A timestamp far in the future comes from a wrong clock, and is not waited for.
   if (waitMs > 0 && waitMs <= 2 * limits.namespaceGraceMs) return { steps: [], requeueAfterMs: waitMs };
-  const content = objectsInNamespace(state, namespace.metadata.name);
-  const ops: Op[] = [];
-  // Pods go first, so that none outlives the NetworkPolicy or configuration that it runs under.
-  const pods = content.filter((each) => splitKey(each.key).resource === resources.pods);
-  for (const { key: inside, object } of pods.length > 0 ? pods : content) {
-    if (ops.length >= limits.collectedPerCommand) break;
-    const op = deletion(splitKey(inside).resource, object, { nowWallMs: context.nowWallMs });
-    if (op !== null) ops.push(op);
-  }
+  const ops = deletions(state, namespace.metadata.name, context.nowWallMs).take(limits.collectedPerCommand).toArray();
   if (ops.length > 0) return { steps: [{ ops }] };
+  const content = objectsInNamespace(state, namespace.metadata.name);
   if (content.length === 0) return leave(namespace);
   // What is left waits for its grace or for somebody else's finalizer; each of its changes wakes this key.
   const status = {
@@ -67,6 +60,17 @@ export function emptyNamespace(state: State, key: string, context: ReconcileCont
   };
   if (sameContent(status, namespace.status)) return nothing;
   return { steps: [{ ops: [updateOp(resources.namespaces, namespace, { ...namespace, status })] }] };
+}
+
+/** Pods go first, so that none outlives the NetworkPolicy or configuration that it runs under. */
+function* deletions(state: State, namespace: string, nowWallMs: number): Generator<Op, void, undefined> {
+  const hasPods = list(state, resources.pods, namespace).length > 0;
+  for (const resource of hasPods ? [resources.pods] : state.objects.resources()) {
+    for (const object of list(state, resource, namespace)) {
+      const op = deletion(resource, object, { nowWallMs });
+      if (op !== null) yield op;
+    }
+  }
 }
 
 function leave(namespace: Namespace): Reconciliation {

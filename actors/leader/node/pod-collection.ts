@@ -18,6 +18,7 @@ import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { readyStatus } from './lifecycle.ts';
 import { fenceLeaseKey } from '../../../cluster/objects/fencing.ts';
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
+import { deletionSteps } from '../controllers/bulk-deletion.ts';
 
 const endedKey = 'pods/ended';
 
@@ -89,6 +90,5 @@ function collectEnded(state: State): Reconciliation {
   const oldest = [...ended].sort(
     (a, b) => created(a) - created(b) || (a.metadata.name < b.metadata.name ? -1 : 1),
   );
-  const some = oldest.slice(0, Math.min(surplus, limits.collectedPerCommand));
-  return { steps: [{ ops: some.map((pod) => deleteOp(resources.pods, pod)) }] };
+  return { steps: deletionSteps(resources.pods, oldest.values().take(surplus)) };
 }

@@ -89,7 +89,7 @@ function inRowOrder(objects: Page['objects'], { resource: { rowOrder }, form }: 
 interface Page { readonly meta: ListMeta; readonly objects: Iterable<KubeObject | null> }
 
 function* pageOf({ objects: now, then, after, filter, size, meta }: Listing): Generator<string, Page, void> {
-  const objects = then.size === 0 ? now : yield* asThen(now, then);
+  const objects = then.size === 0 ? now : yield* asThen(now, then, after);
   const isBefore = (one: KubeObject): number => compareText(placeOf(one), after) <= 0 ? -1 : 1;
   const from = after === '' ? 0 : lowerBound(objects, isBefore);
   if (filter === null) {
@@ -120,28 +120,23 @@ function* matching(
   }
 }
 
-/** The list as it was: what changed since is undone. */
+/** The list as it was, from `after` on. Every page needs it, so unchanged runs are copied as blocks. */
 function* asThen(
-  now: readonly KubeObject[], then: Listing['then'],
+  now: readonly KubeObject[], then: Listing['then'], after: string,
 ): Generator<string, readonly KubeObject[], void> {
-  const places = [...then.keys()].sort(compareText), found: KubeObject[] = [];
-  let at = 0, steps = 0;
+  const places = [...then.keys()].filter((place) => place > after).sort(compareText);
+  let found: KubeObject[] = [], runs: KubeObject[][] = [], at = 0;
   for (const place of places) {
-    const to = lowerBound(now, (one) => compareText(placeOf(one), place), at);
-    for (; at < to; at += 1) {
-      found.push(now[at] as KubeObject);
-      if ((steps += 1) % limits.sliceLooksMax === 0) yield '';
-    }
-    if (at < now.length && placeOf(now[at] as KubeObject) === place) at += 1;
+    const to = lowerBound(now, (one) => compareText(placeOf(one), place), at), run = now.slice(at, to);
+    at = to < now.length && placeOf(now[to] as KubeObject) === place ? to + 1 : to;
     const old = then.get(place) ?? null;
-    if (old !== null) found.push(old);
-    if ((steps += 1) % limits.sliceLooksMax === 0) yield '';
+    if (old !== null) run.push(old);
+    if (runs.push(run) < limits.sliceLooksMax) continue;
+    found = found.concat(...runs);
+    runs = [];
+    yield '';
   }
-  for (; at < now.length; at += 1) {
-    found.push(now[at] as KubeObject);
-    if ((steps += 1) % limits.sliceLooksMax === 0) yield '';
-  }
-  return found;
+  return found.concat(...runs, now.slice(at));
 }
 
 // ── how they look ────────────────────────────────────────────────────────────────────────────────────────
