@@ -37,8 +37,8 @@ export const apiLimits = {
   fieldManagerBytesMax: 128,
   /** Path elements whose one form is remembered. */
   elementsKnownMax: 4_096,
-  /** Parts of managedFields that are shared by all objects which have them, and words of their entries. */
-  ownerNodesKept: 16_384,
+  /** Trie nodes for the parts of managedFields that objects share, and words of their entries. */
+  ownerNodesKept: 65_536,
   ownerWordsKept: 1_024,
   updateManagersMax: 10,
   warningsMax: 20,
