@@ -208,7 +208,7 @@ const machine = setup({
       }),
       exit: cancel('due'),
       on: {
-        // The common case skips `deciding`, which halves the cost of waking up.
+        // The common case skips `deciding`, which saves a transition.
         keys: [{ guard: 'hasNewKey', actions: 'add', target: 'turning' }, { actions: 'add', target: 'deciding' }],
         outcome: { actions: 'settle', target: 'deciding' },
         answered: { actions: 'settle', target: 'deciding' },
