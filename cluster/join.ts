@@ -24,6 +24,7 @@ import { limits } from './limits.ts';
 import type { LogMember } from './protocol/log.ts';
 import type { JoinMessage } from './messages.ts';
 import type { Random } from './random.ts';
+import { hexOf } from './random.ts';
 
 // ── tokens ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -107,7 +108,7 @@ const nonceShape = /^[0-9a-f]{32}$/;
 
 /** 128 random bits as text, for one handshake. */
 export function createNonce(random: Random): string {
-  return Array.from({ length: 4 }, () => random.u32().toString(16).padStart(8, '0')).join('');
+  return Array.from({ length: 4 }, () => hexOf(random.u32())).join('');
 }
 
 // ── the joiner ───────────────────────────────────────────────────────────────────────────────────────────

@@ -30,5 +30,5 @@ export function fullDigest(state: State): string {
     low = hashText(text, hashText(key, low));
     high = hashText(text, Math.imul(high, 31) ^ low);
   }
-  return [low, high].map((word) => word.toString(16).padStart(8, '0')).join('');
+  return [low, high].map(hexOf).join('');
 }

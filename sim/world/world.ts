@@ -9,7 +9,7 @@ import type { PeerEvent } from '../../cluster/ports.ts';
 import { toldReason } from '../../actors/peer.ts';
 import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
-import { createRandom, hash32, hashText } from '../../cluster/random.ts';
+import { createRandom, hash32, hashText, hexOf } from '../../cluster/random.ts';
 import { spoilState } from './canary.ts';
 import type { Canary } from './canary.ts';
 import { createChecker } from '../check/checker.ts';
@@ -316,7 +316,7 @@ export function createRollingHash(): RollingHash {
     },
     value: () => high >>> 0,
     text: (last) =>
-      [hashText(last, low), high ^ low].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join(''),
+      [hashText(last, low), high ^ low].map(hexOf).join(''),
   };
 }
 

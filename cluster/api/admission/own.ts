@@ -7,7 +7,7 @@
 // comes back says so (`Wanted`); where a plug-in changed the object it is validated again.
 
 import { requestId, resourceName } from '../../ids.ts';
-import { hashText } from '../../random.ts';
+import { hashText, hexOf } from '../../random.ts';
 import type { State } from '../../state/state.ts';
 import { validateMetadata } from '../write/metadata.ts';
 import { plainJson } from '../output/output.ts';
@@ -54,7 +54,7 @@ function writingOf(
   let reviews = 0;
   // Each review has a uid of its own, and the same one when all is gone through again.
   const reviewUid = (): string =>
-    `${hashText(metadata.uid, reviews += 1).toString(16).padStart(8, '0')}${metadata.uid.slice(8)}`;
+    `${hexOf(hashText(metadata.uid, reviews += 1))}${metadata.uid.slice(8)}`;
   const context: ApiContext = {
     ...answers === undefined ? {} : { answers },
     nowWallMs, uid: reviewUid, suffix: () => metadata.name.slice(-5),

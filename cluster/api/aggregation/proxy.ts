@@ -10,7 +10,6 @@
 import { limits } from '../../limits.ts';
 import type { OutboundRequest } from '../../ports.ts';
 import type { State } from '../../state/state.ts';
-import { partsOf } from '../access/attributes.ts';
 import { serviceTarget } from '../callout/target.ts';
 import type { Target } from '../callout/target.ts';
 import { plainText } from '../output/output.ts';
@@ -22,12 +21,13 @@ import type { Problem } from '../../protocol/status.ts';
 import { aggregatedIn, isAvailable } from '../resources/apiservices.ts';
 import type { Aggregated } from '../resources/apiservices.ts';
 import { proxyIdentity } from './trust.ts';
+import { pathSegments } from '../model/path.ts';
 
 /** Who else serves this path; null: the cluster itself. */
 export function aggregatedAt(path: string, state: State): Aggregated | null {
   const others = aggregatedIn(state);
   if (others.size === 0) return null;
-  const parts = partsOf(path) ?? [], from = parts[0] === 'openapi' && parts[1] === 'v3' ? 2 : 0;
+  const parts = pathSegments(path) ?? [], from = parts[0] === 'openapi' && parts[1] === 'v3' ? 2 : 0;
   const [root, group = '', version = ''] = parts.slice(from);
   return root === 'apis' ? others.get(`${group}/${version}`) ?? null : null;
 }
@@ -83,7 +83,7 @@ export function serverOf({ spec }: Aggregated, state: State): Server {
  * The path as it was understood, written anew; null for one that another might understand differently.
  */
 function samePath(path: string): string | null {
-  const parts = partsOf(path), isOdd = (part: string): boolean => /^\.\.?$|[/\0]/.test(part);
+  const parts = pathSegments(path), isOdd = (part: string): boolean => /^\.\.?$|[/\0]/.test(part);
   if (parts === null || parts.some(isOdd)) return null;
   return `/${parts.map(encodeURIComponent).join('/')}${path.endsWith('/') ? '/' : ''}`;
 }

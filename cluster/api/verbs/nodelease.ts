@@ -11,7 +11,7 @@
 // holder's and the Lease's names are the node's, owned by its Node).
 
 import { objectKey } from '../../ids.ts';
-import { hash32, hashText } from '../../random.ts';
+import { hash32, hashText, hexOf } from '../../random.ts';
 import { get, list } from '../../state/query.ts';
 import { placeOf } from '../output/listing.ts';
 import { resources } from '../../objects/objects.ts';
@@ -75,7 +75,7 @@ const microTime = (wallMs: number): string => {
 /** Of the form of a version 4 UUID, and always the same for the same Node. */
 function uidOf(node: string): string {
   const seed = hashText(`lease of ${node}`);
-  const hex = [1, 2, 3, 4].map((n) => hash32(seed, n).toString(16).padStart(8, '0')).join('');
+  const hex = [1, 2, 3, 4].map((n) => hexOf(hash32(seed, n))).join('');
   const parts = [hex.slice(0, 8), hex.slice(8, 12), `4${hex.slice(13, 16)}`, `a${hex.slice(17, 20)}`];
   return [...parts, hex.slice(20)].join('-');
 }

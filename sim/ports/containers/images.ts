@@ -1,11 +1,11 @@
 // The images of a simulated host. All have the same size.
 
 import type { ImageFact } from '../../../cluster/ports.ts';
-import { hashText } from '../../../cluster/random.ts';
+import { hashText, hexOf } from '../../../cluster/random.ts';
 
 const sizeBytes = 100 * 2 ** 20;
 
-export const imageId = (image: string): string => `sha256:${hashText(image).toString(16).padStart(8, '0')}`;
+export const imageId = (image: string): string => `sha256:${hexOf(hashText(image))}`;
 
 /** `images`: when each was last used, by name. */
 export const imageFacts = (images: ReadonlyMap<string, number>): ImageFact[] =>

@@ -7,7 +7,7 @@
 
 import { concatBytes } from '@noble/hashes/utils.js';
 import { limits } from '../../../limits.ts';
-import { hashText } from '../../../random.ts';
+import { hashText, hexOf } from '../../../random.ts';
 import type { State } from '../../../state/state.ts';
 import { documentUrls } from '../../aggregation/documents.ts';
 import { aggregatedIn } from '../../resources/apiservices.ts';
@@ -81,7 +81,7 @@ const yearMs = 365 * 24 * 3_600_000;
 
 function digest(text: string): string {
   const words = [0x811c9dc5, 0x9e3779b9, 0x85ebca6b, 0xc2b2ae35].map((seed) => hashText(text, seed));
-  return words.map((word) => word.toString(16).padStart(8, '0')).join('').toUpperCase();
+  return words.map(hexOf).join('').toUpperCase();
 }
 
 const urlOf = (each: GroupVersion, hash: string): string => `/openapi/v3${pathOf(each)}?hash=${hash}`;
