@@ -7,7 +7,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { index, term } from '../cluster/ids.ts';
 import type { Entry } from '../cluster/protocol/log.ts';
-import { openDisk } from '../runtime/ports/disk.ts';
+import { openDisk } from '../runtime/replication/disk.ts';
 import { inScratch } from './scratch.ts';
 
 const entryBytes = 1_024;

@@ -12,10 +12,10 @@ import type { LogEffect, LogEvent, LogMember, LogRecovery, LogTimer } from '../c
 import type { PeerEvent } from '../cluster/ports.ts';
 import { fromU32 } from '../cluster/random.ts';
 import { decodeMessage, encodeMembers, encodeMessage, isRefusal } from '../cluster/wire.ts';
-import { createClock } from '../runtime/ports/clock.ts';
-import { openDisk } from '../runtime/ports/disk.ts';
-import { createNetwork, createNetworkIdentity } from '../runtime/ports/libp2p.ts';
-import { createRandomPort } from '../runtime/ports/random.ts';
+import { createClock } from '../runtime/host/clock.ts';
+import { openDisk } from '../runtime/replication/disk.ts';
+import { createNetwork, createNetworkIdentity } from '../runtime/replication/libp2p.ts';
+import { createRandomPort } from '../runtime/host/random.ts';
 
 export interface MemberSpec {
   readonly dir: string;

@@ -4,8 +4,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { NetworkEvent, NetworkMember } from '../cluster/ports.ts';
-import { createNetwork } from '../runtime/ports/libp2p.ts';
-import type { Network } from '../runtime/ports/libp2p.ts';
+import { createNetwork } from '../runtime/replication/libp2p.ts';
+import type { Network } from '../runtime/replication/libp2p.ts';
 import { until } from '../test/e2e/cluster.ts';
 import { count, ms, printTable, sizeFrom } from './figures.ts';
 

@@ -11,5 +11,5 @@ export type {
 export { readInventory } from '../sdk/inventory.ts';
 export type { Inventory } from '../sdk/inventory.ts';
 export type { RunningController } from '../sdk/start.ts';
-export { connect, runController } from './connect.ts';
-export type { ConnectOptions, ControllerOptions } from './connect.ts';
+export { connect, runController } from './client/connect.ts';
+export type { ConnectOptions, ControllerOptions } from './client/connect.ts';

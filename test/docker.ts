@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import Dockerode from 'dockerode';
 import { pack } from 'tar-stream';
-import { probeDocker } from '../runtime/ports/docker.ts';
+import { probeDocker } from '../runtime/engines/docker.ts';
 
 type Test = ((name: string, body: () => Promise<void> | void) => void) & { skip(name: string): void };
 type Register = (name: string, body: () => Promise<void>) => void;

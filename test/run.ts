@@ -6,7 +6,7 @@
 //     node test/run.ts --rewrite                       redraws the transcripts: only the files that hold some
 
 import { globSync, readFileSync } from 'node:fs';
-import { compileCacheDir } from '../runtime/compile-cache.ts';
+import { compileCacheDir } from '../runtime/host/compile-cache.ts';
 import { availableParallelism } from 'node:os';
 import { canIsolate, placeFor } from './isolation.ts';
 import { batchName, batches, nodeArguments } from './batches.ts';

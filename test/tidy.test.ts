@@ -28,6 +28,12 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   tools: ['cluster', 'runtime', 'tools'],
 };
 
+/** A folder of runtime/ imports only from lower levels. */
+const runtimeLevels = {
+  'index.ts': 7, cli: 7, admin: 6, peer: 5, api: 4, engines: 3, dashboard: 3,
+  network: 2, storage: 2, replication: 2, client: 2, streams: 1, host: 0,
+};
+
 /** Packages without a door to the world, by folder of the core. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
   cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', '@scure/base', 'micro-rsa-dsa-dh', 'asn1js',
@@ -39,7 +45,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 const entries = [
   /^bench\/kubernetes\/worker\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|differential(\/scheduler)?)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
-  /^runtime\/ports\/watchdog\/main\.ts$/,
+  /^runtime\/engines\/watchdog\/main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
@@ -72,6 +78,23 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
     return arrows[top(source.path)]?.includes(top(target)) ? [] : [`${source.path} imports ${target}`];
   }));
   assert.equal(wrong, []);
+});
+
+test('everything in runtime/ has a level, and imports only from lower levels', () => {
+  const inRuntime = sources.filter(({ path }) => top(path) === 'runtime');
+  const folder = (path) => path.split('/')[1];
+  assert.equal(inRuntime.map(({ path }) => path).filter((path) => !(folder(path) in runtimeLevels)), []);
+  const wrong = inRuntime.flatMap((source) => targets(source)
+    .filter((to) => top(to) === 'runtime' && folder(to) !== folder(source.path))
+    .filter((to) => runtimeLevels[folder(to)] >= runtimeLevels[folder(source.path)])
+    .map((to) => `${source.path} imports ${to}`));
+  assert.equal(wrong, []);
+});
+
+test('test/unit/ mirrors the folders of the sources', () => {
+  const homeless = sources.map(({ path }) => path).filter((path) => path.startsWith('test/unit/'))
+    .filter((path) => dirname(path) === 'test/unit' || !existsSync(dirname(path).slice('test/unit/'.length)));
+  assert.equal(homeless, []);
 });
 
 test('no folder is part of an import cycle', () => {
@@ -153,6 +176,8 @@ function bare(text: string): string {
   const pattern = new RegExp([comment, string, expression].map(({ source }) => source).join('|'), 'g');
   return text.replace(pattern, (found) => found.startsWith('/') ? found.replace(/[^\n]/g, ' ') : "''");
 }
+
+function targets({ path, imports }) { return imports.filter((to) => to.startsWith('.')).map((to) => resolve(path, to)); }
 
 function top(path: string): string { return path.split('/')[0] ?? ''; }
 

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { backupLimits } from '../../cluster/limits/backup.ts';
-import type { BackupSettings } from '../settings.ts';
+import type { BackupSettings } from '../peer/settings.ts';
 import { duration, number, WrongCall } from './arguments.ts';
 import type { KeyFlags } from './backup.ts';
 import type { RestoreFlags } from './restore.ts';
@@ -56,6 +56,6 @@ export async function backupSettings(flags: BackupFlags, known?: BackupSettings)
     throw new WrongCall('--backup-interval and --backup-keep must be above 0; --backup-dir "" turns backups off');
   }
   // A key file that goes missing later fails the backups, but must not keep the peer from starting.
-  if (resolve(keyFile) !== known?.keyFile) await (await import('../backup/key.ts')).readKeyFile(keyFile);
+  if (resolve(keyFile) !== known?.keyFile) await (await import('../admin/backup/key.ts')).readKeyFile(keyFile);
   return { dir: resolve(dir), keyFile: resolve(keyFile), intervalMs, keep };
 }

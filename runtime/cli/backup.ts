@@ -6,14 +6,14 @@ import type { PersistentVolume } from '../../cluster/objects/storage.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import { list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
-import { readBackup, writeBackup } from '../backup/file.ts';
-import type { Backup, Summary } from '../backup/file.ts';
-import { createKeyFile, readKeyFile } from '../backup/key.ts';
-import { createSchedule } from '../backup/schedule.ts';
-import type { Schedule } from '../backup/schedule.ts';
-import type { BackupSettings } from '../settings.ts';
-import { openClient } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { readBackup, writeBackup } from '../admin/backup/file.ts';
+import type { Backup, Summary } from '../admin/backup/file.ts';
+import { createKeyFile, readKeyFile } from '../admin/backup/key.ts';
+import { createSchedule } from '../admin/backup/schedule.ts';
+import type { Schedule } from '../admin/backup/schedule.ts';
+import type { BackupSettings } from '../peer/settings.ts';
+import { openClient } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { table } from './status.ts';
 
 export interface KeyFlags { readonly keyFile: string }

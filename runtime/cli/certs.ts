@@ -6,8 +6,8 @@ import type { PeerStatus } from '../../actors/replication/status.ts';
 import type { CertificatesAnswer } from '../../actors/serving/certificates.ts';
 import { certificateLimits } from '../../cluster/limits/certificates.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
-import { openClient } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { openCredentials } from './credentials.ts';
 
 const route = '/shoal/v1/certificates';

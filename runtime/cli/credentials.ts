@@ -4,11 +4,11 @@ import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import type { KeyPair } from '../http/certificates.ts';
-import { replaceFile } from '../ports/disk/replace-file.ts';
-import { readYamlFile } from '../yaml-file.ts';
-import { findKubeconfig, openClient } from './client.ts';
-import type { ClientFlags, Kubeconfig } from './client.ts';
+import type { KeyPair } from '../api/http/certificates.ts';
+import { replaceFile } from '../host/replace-file.ts';
+import { readYamlFile } from '../host/yaml-file.ts';
+import { findKubeconfig, openClient } from '../client/requests.ts';
+import type { ClientFlags, Kubeconfig } from '../client/requests.ts';
 
 export interface Credentials {
   readonly path: string;

@@ -7,8 +7,8 @@ import { startGateway } from '../dashboard/gateway.ts';
 import type { Gateway } from '../dashboard/gateway.ts';
 import { createRehearsals } from '../dashboard/rehearsals.ts';
 import { createUpstream, overviewPath } from '../dashboard/upstream.ts';
-import { findKubeconfig } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { findKubeconfig } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 
 export interface DashboardFlags extends ClientFlags { readonly port?: number; readonly open?: boolean }
 

@@ -4,10 +4,10 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Deployment, KubeObject, Node, Service } from '../../cluster/objects/types.ts';
-import { openClient } from './client.ts';
-import type { Client } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { Client } from '../client/requests.ts';
 import type { Progress } from './progress.ts';
-import { readYamlDocuments } from '../yaml-file.ts';
+import { readYamlDocuments } from '../host/yaml-file.ts';
 
 /** How the example's page begins. */
 const greeting = 'Hello from ';

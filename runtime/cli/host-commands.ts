@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { address } from './arguments.ts';
-import { servicePaths } from './service-unit.ts';
+import { servicePaths } from '../admin/service-unit.ts';
 
 export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
   const peerOptions = peerFlags(new Command()).options;
@@ -40,7 +40,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     const isForService = doctor.getOptionValueSource('dir') === 'default' && process.getuid?.() === 0;
     if (isForService && existsSync(servicePaths.config)) {
       await applyFile(doctor, servicePaths.config, peerOptions);
-      (await import('./systemd.ts')).useServiceEnvironment();
+      (await import('../admin/systemd.ts')).useServiceEnvironment();
     }
     await (await import('./doctor.ts')).doctor(member, doctor.opts());
   });

@@ -9,19 +9,19 @@ import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { conditionOf } from '../../cluster/objects/conditions.ts';
 import type { Node } from '../../cluster/objects/types.ts';
-import { formatFindings, hasFailures } from '../doctor/finding.ts';
-import { nodeFlags } from '../node-flags.ts';
-import { readSettings, writeSettings } from '../settings.ts';
-import type { Settings } from '../settings.ts';
+import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
+import { nodeFlags } from '../host/node-flags.ts';
+import { readSettings, writeSettings } from '../peer/settings.ts';
+import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
-import { openLocalClient } from './client.ts';
+import { openLocalClient } from '../client/requests.ts';
 import { examine } from './doctor.ts';
 import { shutdownGrace } from './host-shutdown.ts';
-import { runningPeer } from './pid.ts';
-import { environmentText, serviceName, servicePaths, unitText } from './service-unit.ts';
+import { runningPeer } from '../admin/pid.ts';
+import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
 import { merged, prepareJoin } from './start.ts';
 import type { StartFlags } from './start.ts';
-import { installedDirectory, journalSince, servicePid, systemctl, useServiceEnvironment } from './systemd.ts';
+import { installedDirectory, journalSince, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
 
 export interface InstallFlags extends StartFlags {
   readonly token?: string;

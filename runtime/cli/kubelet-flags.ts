@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { imageLimits } from '../../cluster/limits/images.ts';
-import type { Settings } from '../settings.ts';
+import type { Settings } from '../peer/settings.ts';
 import { between, portMax, WrongCall } from './arguments.ts';
 
 export interface KubeletFlags {

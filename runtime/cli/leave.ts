@@ -2,10 +2,10 @@
 // What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
 
 import type { PeerStatus } from '../../actors/replication/status.ts';
-import { owningPeer } from '../http/revocation.ts';
+import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
-import { openClient } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { openCredentials } from './credentials.ts';
 
 export async function leave(

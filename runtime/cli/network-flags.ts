@@ -5,9 +5,9 @@ import type { Command } from 'commander';
 import { defaultNetworkConfig, parseClusterCidr } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
-import { overlappingNetwork } from '../ports/podnetwork/cluster-cidr.ts';
-import { isForeignRoute, readRoutes } from '../ports/podnetwork/host.ts';
-import type { Settings } from '../settings.ts';
+import { overlappingNetwork } from '../network/podnetwork/cluster-cidr.ts';
+import { isForeignRoute, readRoutes } from '../network/podnetwork/host.ts';
+import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 
 export interface NetworkFlags {

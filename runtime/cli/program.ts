@@ -4,9 +4,9 @@
 // What always holds: exit code 0 done, 1 failed, 2 called wrongly; of both, one line says why.
 
 import { Command, Option } from 'commander';
-import { logFormats, logLevels } from '../logging.ts';
-import { version } from '../version.ts';
-import { defaultDir } from '../settings.ts';
+import { logFormats, logLevels } from '../host/logging.ts';
+import { version } from '../host/version.ts';
+import { defaultDir } from '../host/default-dir.ts';
 import {
   address, apiHosts, bytes, duration, listenAddress, milli, nodeAddress, nodeLabels, number, peerAddresses,
   peers, port, socketPath, tlsSans, WrongCall,

@@ -8,8 +8,8 @@ import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { agreed } from './ask.ts';
-import { openClient } from './client.ts';
-import type { Client, ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { Client, ClientFlags } from '../client/requests.ts';
 import { table } from './status.ts';
 
 export interface RecoverFlags extends ClientFlags { readonly through?: string; readonly yes?: boolean }

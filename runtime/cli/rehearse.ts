@@ -5,8 +5,8 @@ import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { number, WrongCall } from './arguments.ts';
-import { findKubeconfig } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { findKubeconfig } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { sim } from './sim.ts';
 
 interface RehearseFlags extends ClientFlags { readonly filename?: readonly string[]; readonly nodes?: string }

@@ -3,18 +3,18 @@
 import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import Dockerode from 'dockerode';
-import { withApiVersion } from '../ports/docker/api-version.ts';
-import { findEngine } from '../ports/docker/discovery.ts';
-import { isAbandoned, removeAbandoned } from '../ports/podnetwork/cleanup.ts';
-import { isLinuxRoot } from '../ports/podnetwork/command.ts';
-import { mountsWithin } from '../ports/volumes/mounts.ts';
-import { readSettings } from '../settings.ts';
-import { abandonedContainers } from './abandoned.ts';
+import { withApiVersion } from '../engines/docker/api-version.ts';
+import { findEngine } from '../engines/docker/discovery.ts';
+import { isAbandoned, removeAbandoned } from '../network/podnetwork/cleanup.ts';
+import { isLinuxRoot } from '../host/command.ts';
+import { mountsWithin } from '../storage/volumes/mounts.ts';
+import { readSettings } from '../peer/settings.ts';
+import { abandonedContainers } from '../admin/abandoned.ts';
 import { agreed } from './ask.ts';
-import { eraseIdentity, eraseSecrets } from './erase.ts';
-import { runningPeer } from './pid.ts';
-import { removePodsOrFail } from './remove-pods.ts';
-import { tableName } from '../ports/podnetwork/names.ts';
+import { eraseIdentity, eraseSecrets } from '../admin/erase.ts';
+import { runningPeer } from '../admin/pid.ts';
+import { removePodsOrFail } from '../admin/remove-pods.ts';
+import { tableName } from '../network/podnetwork/names.ts';
 
 export interface ResetFlags {
   readonly dir: string;
@@ -64,7 +64,7 @@ async function removeLeftovers(containerdSocket: string | undefined): Promise<vo
     for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });
     if (ids.length > 0) console.log(`Removed ${ids.length} containers of earlier peers.`);
   }
-  const containerd = await import('../ports/containerd/leftovers.ts');
+  const containerd = await import('../engines/containerd/leftovers.ts');
   const pods = await containerd.removeLeftovers(containerdSocket, (owner) => isAbandoned(tableName(owner)));
   if (pods) console.log(`Removed ${pods} pods of earlier peers from containerd.`);
   await removeAbandoned('', console.log);

@@ -1,9 +1,9 @@
 // Parses `--system-reserved` and `--eviction-hard`, which have the kubelet's syntax.
 
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
-import { defaultThresholds } from '../ports/pressure.ts';
+import { defaultThresholds } from '../host/pressure.ts';
 import type { Threshold, Thresholds } from '../../cluster/ports/pressure.ts';
-import type { Settings } from '../settings.ts';
+import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 
 export function systemReserved(text: string): Settings['systemReserved'] {

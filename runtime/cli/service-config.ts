@@ -6,8 +6,8 @@ import type { Command, Option } from 'commander';
 import { isNode } from 'yaml';
 import { applyConfig, parseConfig, readConfig, takesList, withAbsolutePath } from './config-file.ts';
 import type { Config } from './config-file.ts';
-import { servicePaths } from './service-unit.ts';
-import { requireSystemd } from './systemd.ts';
+import { servicePaths } from '../admin/service-unit.ts';
+import { requireSystemd } from '../admin/systemd.ts';
 
 type Arguments = ReadonlyMap<Option, readonly string[]>;
 

@@ -7,6 +7,6 @@ if (Number.parseInt(process.versions.node, 10) < nodeMajorMin) {
   process.stderr.write(`shoal: needs Node ${nodeMajorMin} or newer; this is ${process.version}\n`);
   process.exit(1);
 }
-const { useCompileCache } = await import('../compile-cache.ts');
+const { useCompileCache } = await import('../host/compile-cache.ts');
 useCompileCache();
 await import('./program.ts');

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compileCacheDir } from '../compile-cache.ts';
+import { compileCacheDir } from '../host/compile-cache.ts';
 
 /** Exit codes from here on say which signal ended a process. */
 const signalBase = 128;

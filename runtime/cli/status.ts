@@ -3,8 +3,8 @@
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { certificateWarnings } from './certs.ts';
-import { openClient } from './client.ts';
-import type { ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { describeUpgrade } from './upgrade.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {

@@ -7,8 +7,8 @@ import { parseToken, secretFromToken, tokenFromSecret } from '../../cluster/join
 import type { Secret } from '../../cluster/objects/types.ts';
 import { humanDuration } from '../../cluster/objects/time.ts';
 import { WrongCall } from './arguments.ts';
-import { openClient } from './client.ts';
-import type { Client, ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { Client, ClientFlags } from '../client/requests.ts';
 
 const home = '/api/v1/namespaces/kube-system', path = `${home}/secrets`, newClusterMs = 10_000;
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';

@@ -5,13 +5,13 @@ import { existsSync, lstatSync, readdirSync, realpathSync, rmSync, rmdirSync } f
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
-import { readSettings } from '../settings.ts';
+import { readSettings } from '../peer/settings.ts';
 import { agreed } from './ask.ts';
-import { openLocalClient } from './client.ts';
-import { runningPeer } from './pid.ts';
+import { openLocalClient } from '../client/requests.ts';
+import { runningPeer } from '../admin/pid.ts';
 import { removePeer } from './reset.ts';
-import { serviceName, servicePaths } from './service-unit.ts';
-import { installedDirectory, requireSystemd, servicePid, systemctl, useServiceEnvironment } from './systemd.ts';
+import { serviceName, servicePaths } from '../admin/service-unit.ts';
+import { installedDirectory, requireSystemd, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
 
 export interface UninstallFlags {
   readonly keepData?: boolean;

@@ -7,8 +7,8 @@ import { describeWaiting } from '../../actors/replication/upgrade-status.ts';
 import type { UpgradeStatus } from '../../actors/replication/upgrade-status.ts';
 import { upgradeLimits } from '../../cluster/limits/upgrade.ts';
 import type { UpgradeMode } from '../../cluster/state/level.ts';
-import { openClient } from './client.ts';
-import type { Client, ClientFlags } from './client.ts';
+import { openClient } from '../client/requests.ts';
+import type { Client, ClientFlags } from '../client/requests.ts';
 
 const pollMs = 250, finishMs = 30_000;
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { readYamlFile } from '../yaml-file.ts';
+import { readYamlFile } from '../host/yaml-file.ts';
 
 export interface Endpoint {
   /** The first is tried first. */

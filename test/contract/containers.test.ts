@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import type { ContainersEvent, ContainerSpec } from '../../cluster/ports.ts';
-import { createProcessRuntime } from '../../runtime/ports/process.ts';
+import { createProcessRuntime } from '../../runtime/engines/process.ts';
 import { createSimContainers, createSimHost } from '../../sim/ports/containers.ts';
 import { containersContract } from './containers.ts';
 import type { ContainersHarness } from './containers.ts';

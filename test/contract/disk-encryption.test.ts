@@ -14,8 +14,8 @@ import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
 import type { Entry } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskRecovery } from '../../cluster/ports.ts';
-import { openDisk } from '../../runtime/ports/disk.ts';
-import type { Disk } from '../../runtime/ports/disk.ts';
+import { openDisk } from '../../runtime/replication/disk.ts';
+import type { Disk } from '../../runtime/replication/disk.ts';
 import { metaOf } from './disk.ts';
 
 const segmentBytes = 32 * 1024;

@@ -10,8 +10,8 @@ import * as assert from 'uvu/assert';
 import { index, term } from '../../cluster/ids.ts';
 import type { DiskEvent } from '../../cluster/ports.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { openDisk } from '../../runtime/ports/disk.ts';
-import type { Disk } from '../../runtime/ports/disk.ts';
+import { openDisk } from '../../runtime/replication/disk.ts';
+import type { Disk } from '../../runtime/replication/disk.ts';
 import { createHeap } from '../../sim/ports/heap.ts';
 import { createDisk, diskFull } from '../../sim/ports/disk.ts';
 import type { SimDisk } from '../../sim/ports/disk.ts';
@@ -290,7 +290,7 @@ onFiles('a second opener is refused by name; a dead one\'s lock is taken over', 
 /** A process that writes entry after entry and says which are durable, until it is killed. */
 const writerProgram = (directory: string): string => `
   import { writeSync } from 'node:fs';
-  import { openDisk } from ${JSON.stringify(import.meta.resolve('../../runtime/ports/disk.ts'))};
+  import { openDisk } from ${JSON.stringify(import.meta.resolve('../../runtime/replication/disk.ts'))};
   const data = new Uint8Array(3000);
   const entry = (index) => ({ index, term: 1, kind: 'command', data: data.fill(index % 251).slice() });
   const next = (token) => disk.port.write({ token, entries: [entry(2 * token - 1), entry(2 * token)] });

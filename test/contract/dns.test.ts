@@ -7,11 +7,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { dnsLimits } from '../../cluster/limits/dns.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { createDns } from '../../runtime/ports/dns.ts';
-import { createResponseCache } from '../../runtime/ports/dns/cache.ts';
-import { frame, readFrames } from '../../runtime/ports/dns/framing.ts';
-import { startListening } from '../../runtime/ports/dns/listener.ts';
-import { respond } from '../../runtime/ports/dns/responder.ts';
+import { createDns } from '../../runtime/network/dns.ts';
+import { createResponseCache } from '../../runtime/network/dns/cache.ts';
+import { frame, readFrames } from '../../runtime/network/dns/framing.ts';
+import { startListening } from '../../runtime/network/dns/listener.ts';
+import { respond } from '../../runtime/network/dns/responder.ts';
 import { freePort } from '../ports.ts';
 
 const [own, upstream, dead] = ['127.0.53.1', '127.0.53.2', '127.0.53.3'];

@@ -7,7 +7,7 @@ import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ContainersEvent } from '../../cluster/ports.ts';
-import { createDockerRuntime } from '../../runtime/ports/docker.ts';
+import { createDockerRuntime } from '../../runtime/engines/docker.ts';
 import { busybox, containersOf, makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { containersContract } from './containers.ts';

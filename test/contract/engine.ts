@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import type {
   ContainerFact, ContainersEvent, ContainerSecurity, ContainerSpec, RuntimeCall, RuntimeFailure,
 } from '../../cluster/ports.ts';
-import { helloImage } from '../../runtime/ports/image/archive.ts';
+import { helloImage } from '../../runtime/engines/images/archive.ts';
 import { busybox } from '../docker.ts';
 import type { ContainersHarness } from './containers.ts';
 import { shellOf, shellWords, sleepers } from './programs.ts';

@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { createLogCursor } from '../../runtime/ports/docker/log-cursor.ts';
-import { parseLogRecords } from '../../runtime/ports/docker/log-records.ts';
+import { createLogCursor } from '../../runtime/engines/docker/log-cursor.ts';
+import { parseLogRecords } from '../../runtime/engines/docker/log-records.ts';
 import { needingDocker } from '../docker.ts';
 import { withRuntime } from './runtime-client.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openFileLimits } from '../../runtime/ports/docker/open-files.ts';
+import { openFileLimits } from '../../runtime/engines/docker/open-files.ts';
 import { needingDocker } from '../docker.ts';
 import { withRuntime } from './runtime-client.ts';
 

@@ -10,10 +10,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createAuthority } from '../../runtime/http/certificates.ts';
-import { createProbes } from '../../runtime/ports/probes.ts';
-import { createFlowStreams } from '../../runtime/ports/probes/flow-streams.ts';
-import { createProcessRuntime } from '../../runtime/ports/process.ts';
+import { createAuthority } from '../../runtime/api/http/certificates.ts';
+import { createProbes } from '../../runtime/engines/probes.ts';
+import { createFlowStreams } from '../../runtime/engines/probes/flow-streams.ts';
+import { createProcessRuntime } from '../../runtime/engines/process.ts';
 
 const host = '127.0.0.1', dir = mkdtempSync(join(tmpdir(), 'shoal-probes-'));
 const pending = new Map(), servers = [], ports = {};

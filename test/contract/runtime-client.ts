@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Dockerode from 'dockerode';
-import { createContainerdRuntime } from '../../runtime/ports/containerd.ts';
-import { createDockerRuntime } from '../../runtime/ports/docker.ts';
-import { createProcessRuntime } from '../../runtime/ports/process.ts';
+import { createContainerdRuntime } from '../../runtime/engines/containerd.ts';
+import { createDockerRuntime } from '../../runtime/engines/docker.ts';
+import { createProcessRuntime } from '../../runtime/engines/process.ts';
 import { startContainerd } from '../containerd.ts';
 import { busybox, makeBusybox } from '../docker.ts';
 

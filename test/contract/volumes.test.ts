@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { createVolumes, removePodVolumes } from '../../runtime/ports/volumes.ts';
-import { mountsWithin, unmountWithin } from '../../runtime/ports/volumes/mounts.ts';
+import { createVolumes, removePodVolumes } from '../../runtime/storage/volumes.ts';
+import { mountsWithin, unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
 import { createSimStorage } from '../../sim/ports/volumes.ts';
 import { clientOf, empty, files, volumesContract } from './volumes.ts';
 

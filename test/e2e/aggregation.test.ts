@@ -11,7 +11,7 @@ import { networkInterfaces } from 'node:os';
 import type { TLSSocket } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createAuthority, issueServing } from '../../runtime/http/certificates.ts';
+import { createAuthority, issueServing } from '../../runtime/api/http/certificates.ts';
 import { clusterTests, until } from './cluster.ts';
 import type { Cluster, TestPeer } from './cluster.ts';
 

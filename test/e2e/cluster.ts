@@ -12,11 +12,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
-import { openClient } from '../../runtime/cli/client.ts';
-import { removePods } from '../../runtime/cli/remove-pods.ts';
+import { openClient } from '../../runtime/client/requests.ts';
+import { removePods } from '../../runtime/admin/remove-pods.ts';
 import { makeToken } from '../../runtime/cli/token.ts';
-import { nodeFlags } from '../../runtime/node-flags.ts';
-import { createNetworkIdentity } from '../../runtime/ports/libp2p.ts';
+import { nodeFlags } from '../../runtime/host/node-flags.ts';
+import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { freePorts } from '../ports.ts';
 import { connectClient } from './client.ts';
@@ -91,7 +91,7 @@ const startTimeoutMs = 60_000, stopTimeoutMs = 20_000, tokenMs = 600_000;
 
 let clusters = 0;
 /**
- * The last part of a peer's address says which addresses its pods have (`runtime/ports/process/address.ts`),
+ * The last part of a peer's address says which addresses its pods have (`runtime/engines/process/address.ts`),
  * so no two peers of this machine may share it: each file that runs meanwhile has 60 of them.
  */
 let host = 10 + Number(process.env['SHOAL_TEST_SLOT'] ?? process.pid % 4) * 60;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Pod } from '../../cluster/objects/types.ts';
-import { removePodVolumes } from '../../runtime/ports/volumes.ts';
+import { removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { makeBusybox } from '../docker.ts';
 import { until } from './cluster.ts';
 import { startHosts } from './hosts.ts';

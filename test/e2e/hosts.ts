@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import Dockerode from 'dockerode';
-import { isLinuxRoot } from '../../runtime/ports/podnetwork/command.ts';
+import { isLinuxRoot } from '../../runtime/host/command.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { until } from './cluster.ts';
 import type { Output } from './cluster.ts';

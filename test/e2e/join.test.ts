@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import type { NetworkEvent } from '../../cluster/ports.ts';
-import { createNetwork } from '../../runtime/ports/libp2p.ts';
+import { createNetwork } from '../../runtime/replication/libp2p.ts';
 import { freePort } from '../ports.ts';
 import { clientOf, readCredentials } from './client.ts';
 import { clusterTests, figure, shoalCommand, until } from './cluster.ts';

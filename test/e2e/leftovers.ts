@@ -4,8 +4,8 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import Dockerode from 'dockerode';
-import { probeDocker } from '../../runtime/ports/docker.ts';
-import { tableName } from '../../runtime/ports/nftables.ts';
+import { probeDocker } from '../../runtime/engines/docker.ts';
+import { tableName } from '../../runtime/network/nftables.ts';
 import { containersOf } from '../docker.ts';
 
 /** One line each; `dir`: where the peers lived, `owners`: their ids. */

@@ -9,7 +9,7 @@ import { backupKind } from '../../examples/controller/backup.mts';
 import fixed from '../../examples/controller/fixed.mts';
 import machine from '../../examples/controller/machine.mts';
 import { connect, readInventory, runController } from '../../runtime/index.ts';
-import { readYamlDocuments } from '../../runtime/yaml-file.ts';
+import { readYamlDocuments } from '../../runtime/host/yaml-file.ts';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
 
 const step = clusterTests(test, { peers: 1, runtime: 'process' });

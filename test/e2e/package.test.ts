@@ -8,7 +8,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { installedDescriptions } from '../../runtime/descriptions.ts';
+import { installedDescriptions } from '../../runtime/api/descriptions.ts';
 import { until } from './cluster.ts';
 
 const root = join(import.meta.dirname, '..', '..');

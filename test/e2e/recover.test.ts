@@ -9,9 +9,9 @@ import { clusterTests, figure, shoalCommand, until } from './cluster.ts';
 import type { TestPeer } from './cluster.ts';
 import { configMap, paths } from './workloads.ts';
 import { clientOf, readCredentials } from './client.ts';
-import { readSettings } from '../../runtime/settings.ts';
-import { createKeyFile } from '../../runtime/backup/key.ts';
-import { removePods } from '../../runtime/cli/remove-pods.ts';
+import { readSettings } from '../../runtime/peer/settings.ts';
+import { createKeyFile } from '../../runtime/admin/backup/key.ts';
+import { removePods } from '../../runtime/admin/remove-pods.ts';
 
 const on = clusterTests(test, { peers: 3, runtime: 'process' });
 let last: TestPeer;

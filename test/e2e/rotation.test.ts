@@ -7,7 +7,7 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { adminCertificate, readAuthority } from '../../runtime/authority.ts';
+import { adminCertificate, readAuthority } from '../../runtime/peer/authority.ts';
 import { connectClient, readCredentials } from './client.ts';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
 

@@ -8,7 +8,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createAuthority, issueServing } from '../../runtime/http/certificates.ts';
+import { createAuthority, issueServing } from '../../runtime/api/http/certificates.ts';
 import { clusterTests, until } from './cluster.ts';
 import type { ApiClient } from './client.ts';
 

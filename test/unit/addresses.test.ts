@@ -5,7 +5,7 @@ import os from 'node:os';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createNetwork } from '../../runtime/ports/libp2p.ts';
+import { createNetwork } from '../../runtime/replication/libp2p.ts';
 
 test('a public address is told to others as it is', async () => {
   const { networkInterfaces } = os, own = networkInterfaces();

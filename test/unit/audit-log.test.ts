@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
-import { openAudit } from '../../runtime/audit.ts';
-import { openAuditLog } from '../../runtime/ports/audit.ts';
+import { openAudit } from '../../runtime/peer/audit.ts';
+import { openAuditLog } from '../../runtime/api/audit.ts';
 
 const test = suite('audit log'), dir = mkdtempSync(join(tmpdir(), 'audit-'));
 const quiet = (): void => undefined;

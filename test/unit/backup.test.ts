@@ -13,10 +13,10 @@ import { createOp, newborn } from '../../cluster/objects/objects.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { everything } from '../../cluster/state/query.ts';
 import { decodeState, encodeState, joined } from '../../cluster/state/snapshot.ts';
-import { readBackup, writeBackup } from '../../runtime/backup/file.ts';
-import { createKeyFile, readKeyFile } from '../../runtime/backup/key.ts';
-import { restoredState } from '../../runtime/backup/restored-state.ts';
-import { createSchedule } from '../../runtime/backup/schedule.ts';
+import { readBackup, writeBackup } from '../../runtime/admin/backup/file.ts';
+import { createKeyFile, readKeyFile } from '../../runtime/admin/backup/key.ts';
+import { restoredState } from '../../runtime/admin/backup/restored-state.ts';
+import { createSchedule } from '../../runtime/admin/backup/schedule.ts';
 import { createApiWorld } from './api-world.ts';
 
 const secret = Buffer.from('a passphrase for tests');

@@ -15,7 +15,7 @@ import { parseRequest } from '../../cluster/api/certificates/request.ts';
 import type { CertificateRequest } from '../../cluster/api/certificates/request.ts';
 import { accepted } from '../../cluster/api/certificates/signers.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { createAuthority } from '../../runtime/http/certificates.ts';
+import { createAuthority } from '../../runtime/api/http/certificates.ts';
 
 const provider = globalThis.crypto;
 const now = Math.floor(Date.now() / 1000) * 1000;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readyNodes } from '../../runtime/cli/dev.ts';
-import { isOwnAddress } from '../../runtime/free-port.ts';
+import { isOwnAddress } from '../../runtime/host/free-port.ts';
 import { createProgress } from '../../runtime/cli/progress.ts';
 import { shoalCommand } from '../e2e/cluster.ts';
 

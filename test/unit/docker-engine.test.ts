@@ -9,12 +9,12 @@ import { text } from 'node:stream/consumers';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withApiVersion } from '../../runtime/ports/docker/api-version.ts';
-import { confinement } from '../../runtime/ports/docker/confinement.ts';
-import { engineFiles, requireSharedFiles } from '../../runtime/ports/docker/engine-files.ts';
-import { load, pull } from '../../runtime/ports/docker/images.ts';
-import { openFileLimits } from '../../runtime/ports/docker/open-files.ts';
-import { imageArchive, sandboxImage } from '../../runtime/ports/image/archive.ts';
+import { withApiVersion } from '../../runtime/engines/docker/api-version.ts';
+import { confinement } from '../../runtime/engines/shared/confinement.ts';
+import { engineFiles, requireSharedFiles } from '../../runtime/engines/docker/engine-files.ts';
+import { load, pull } from '../../runtime/engines/docker/images.ts';
+import { openFileLimits } from '../../runtime/engines/docker/open-files.ts';
+import { imageArchive, sandboxImage } from '../../runtime/engines/images/archive.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-engine-'));
 const socketPath = join(dir, 'socket');

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { judgeDisk } from '../../runtime/doctor/disk.ts';
-import { checkFirewall } from '../../runtime/doctor/firewall.ts';
-import { checkCgroups, checkClock, checkModules, checkTools } from '../../runtime/doctor/system.ts';
+import { judgeDisk } from '../../runtime/admin/doctor/disk.ts';
+import { checkFirewall } from '../../runtime/admin/doctor/firewall.ts';
+import { checkCgroups, checkClock, checkModules, checkTools } from '../../runtime/admin/doctor/system.ts';
 import { shoalCommand } from '../e2e/cluster.ts';
 
 const host = (run, files = {}) => ({

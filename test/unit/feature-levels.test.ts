@@ -10,7 +10,7 @@ import { applyEntry } from '../../cluster/state/apply.ts';
 import { levelOf } from '../../cluster/state/level.ts';
 import { decodeState, encodeState } from '../../cluster/state/snapshot.ts';
 import { encodeMembers } from '../../cluster/wire.ts';
-import { version } from '../../runtime/version.ts';
+import { version } from '../../runtime/host/version.ts';
 import { createApiWorld } from './api-world.ts';
 
 const runtimeLabel = { 'shoal.dev/runtime': 'docker' };

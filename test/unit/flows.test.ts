@@ -13,10 +13,10 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import { decodeMessage, encodeMessage, isRefusal } from '../../cluster/wire.ts';
-import { readMessage, writeMessage } from '../../runtime/http/streams/channels.ts';
-import { createGate, createInlet } from '../../runtime/http/streams/inlet.ts';
-import { createResizeReader } from '../../runtime/http/streams/resize.ts';
-import { endText, forwardError } from '../../runtime/http/streams/status.ts';
+import { readMessage, writeMessage } from '../../runtime/api/http/streams/channels.ts';
+import { createGate, createInlet } from '../../runtime/api/http/streams/inlet.ts';
+import { createResizeReader } from '../../runtime/api/http/streams/resize.ts';
+import { endText, forwardError } from '../../runtime/api/http/streams/status.ts';
 import { createApiWorld } from './api-world.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -11,13 +11,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../cluster/limits.ts';
 import type { ApiRequest } from '../../cluster/protocol/request.ts';
-import { createAuthority, issueClient, issueServing } from '../../runtime/http/certificates.ts';
-import type { KeyPair } from '../../runtime/http/certificates.ts';
+import { createAuthority, issueClient, issueServing } from '../../runtime/api/http/certificates.ts';
+import type { KeyPair } from '../../runtime/api/http/certificates.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
 import { once } from 'node:events';
 import { freePort } from '../ports.ts';
-import { createClients } from '../../runtime/http/server.ts';
+import { createClients } from '../../runtime/api/http/server.ts';
 import { until as eventually } from '../e2e/cluster.ts';
 
 interface World extends Served {

@@ -7,9 +7,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { shutdownGrace } from '../../runtime/cli/host-shutdown.ts';
 import { joinTarget, refuseForeignFiles } from '../../runtime/cli/install.ts';
-import { dataDirectoryOf, environmentText, unitText } from '../../runtime/cli/service-unit.ts';
-import { atLevel, createLog } from '../../runtime/logging.ts';
-import { writeSettings } from '../../runtime/settings.ts';
+import { dataDirectoryOf, environmentText, unitText } from '../../runtime/admin/service-unit.ts';
+import { atLevel, createLog } from '../../runtime/host/logging.ts';
+import { writeSettings } from '../../runtime/peer/settings.ts';
 
 test('paths stay paths in the unit, and it outwaits the grace period', () => {
   const unit = (dir) => unitText({ command: ['/bin/node', '/s.js'], dir, shutdownGraceMs: 600_000 });

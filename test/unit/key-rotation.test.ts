@@ -12,7 +12,7 @@ import { caBundle, trustIn } from '../../cluster/api/certificates/trust.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { createOp, newborn, resources } from '../../cluster/objects/objects.ts';
 import { get } from '../../cluster/state/query.ts';
-import { authorityObject, tokenKeysObject } from '../../runtime/authority.ts';
+import { authorityObject, tokenKeysObject } from '../../runtime/peer/authority.ts';
 import { tlsSans } from '../../runtime/cli/arguments.ts';
 import { expiryWarnings } from '../../runtime/cli/certs.ts';
 import { createApiWorld, startWallMs } from './api-world.ts';

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ruleset } from '../../runtime/ports/nftables/ruleset.ts';
-import { difference } from '../../runtime/ports/nftables/table.ts';
-import { usableRoutes } from '../../runtime/ports/traffic/usable.ts';
+import { ruleset } from '../../runtime/network/nftables/ruleset.ts';
+import { difference } from '../../runtime/network/nftables/table.ts';
+import { usableRoutes } from '../../runtime/network/traffic/usable.ts';
 
 const route = (n, ...ports) => ({
   name: `default/s${n}:80`, protocol: 'TCP', clusterIP: `10.96.0.${n}`, port: 80, nodePort: 0,

@@ -16,11 +16,11 @@ import { nodeAsSeen } from '../../actors/leader/node/lifecycle.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { WrongCall } from '../../runtime/cli/arguments.ts';
 import { evictionHard, systemReserved } from '../../runtime/cli/resource-flags.ts';
-import { nodeCapacity } from '../../runtime/node-resources.ts';
-import { findEngine, otherSockets } from '../../runtime/ports/docker/discovery.ts';
-import { builtinImages } from '../../runtime/ports/image/archive.ts';
-import { claimBase } from '../../runtime/ports/process/cgroup-base.ts';
-import { versionTwo } from '../../runtime/ports/process/cgroup.ts';
+import { nodeCapacity } from '../../runtime/peer/node-resources.ts';
+import { findEngine, otherSockets } from '../../runtime/engines/docker/discovery.ts';
+import { builtinImages } from '../../runtime/engines/images/archive.ts';
+import { claimBase } from '../../runtime/engines/process/cgroup-base.ts';
+import { versionTwo } from '../../runtime/engines/process/cgroup.ts';
 
 const gib = 2 ** 30, dir = mkdtempSync(join(tmpdir(), 'shoal-node-'));
 const read = (path) => readFileSync(join(dir, path), 'utf8');

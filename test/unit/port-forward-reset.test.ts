@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connectionFlow, reach } from '../../runtime/ports/flows/dial.ts';
+import { connectionFlow, reach } from '../../runtime/streams/flows/dial.ts';
 
 test('a connection that the pod resets ends without an error', async () => {
   const server = createServer((socket) => socket.once('data', () => socket.resetAndDestroy()));

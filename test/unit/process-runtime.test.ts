@@ -15,10 +15,10 @@ import { limits } from '../../cluster/limits.ts';
 import type {
   ContainerFact, ContainersEvent, ContainerSpec, LogOptions, RuntimeCall, SandboxSpec,
 } from '../../cluster/ports.ts';
-import { openParent, probe } from '../../runtime/ports/process/cgroup.ts';
-import { createProcessRuntime } from '../../runtime/ports/process.ts';
-import type { ProcessRuntimeOptions } from '../../runtime/ports/process.ts';
-import { nextAddress, podAddressPrefix } from '../../runtime/ports/process/address.ts';
+import { openParent, probe } from '../../runtime/engines/process/cgroup.ts';
+import { createProcessRuntime } from '../../runtime/engines/process.ts';
+import type { ProcessRuntimeOptions } from '../../runtime/engines/process.ts';
+import { nextAddress, podAddressPrefix } from '../../runtime/engines/process/address.ts';
 
 const hostIP = '127.0.0.201';
 const pod = { namespace: 'default', name: 'web', uid: '00000000-0000-4000-8000-000000000001' };

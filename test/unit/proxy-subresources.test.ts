@@ -16,7 +16,7 @@ import { isProxyable } from '../../cluster/api/verbs/proxy-target.ts';
 import { limits } from '../../cluster/limits.ts';
 import { proxyLimits } from '../../cluster/limits/proxy.ts';
 import { createOp, resources } from '../../cluster/objects/objects.ts';
-import { htmlRewriter, rewriteLink } from '../../runtime/http/proxy-links.ts';
+import { htmlRewriter, rewriteLink } from '../../runtime/api/http/proxy-links.ts';
 import { until } from '../e2e/cluster.ts';
 import { createApiWorld } from './api-world.ts';
 import { serveClients } from './serving-bench.ts';

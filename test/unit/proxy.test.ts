@@ -6,8 +6,8 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Route } from '../../cluster/ports.ts';
-import { staleFlows } from '../../runtime/ports/traffic/conntrack.ts';
-import { createProxy } from '../../runtime/ports/traffic/proxy.ts';
+import { staleFlows } from '../../runtime/network/traffic/conntrack.ts';
+import { createProxy } from '../../runtime/network/traffic/proxy.ts';
 
 const host = '127.0.0.1';
 const closers: (() => void | Promise<void>)[] = [];

@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { prepareToRejoin } from '../../runtime/cli/emptied.ts';
-import { createNetworkIdentity } from '../../runtime/ports/libp2p.ts';
-import { isAbandoned } from '../../runtime/ports/podnetwork/cleanup.ts';
-import { tableName } from '../../runtime/ports/podnetwork/names.ts';
-import { createTraffic } from '../../runtime/ports/traffic.ts';
-import { defaultSettings, writeSettings } from '../../runtime/settings.ts';
+import { prepareToRejoin } from '../../runtime/admin/emptied.ts';
+import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
+import { isAbandoned } from '../../runtime/network/podnetwork/cleanup.ts';
+import { tableName } from '../../runtime/network/podnetwork/names.ts';
+import { createTraffic } from '../../runtime/network/traffic.ts';
+import { defaultSettings, writeSettings } from '../../runtime/peer/settings.ts';
 
 // A peer without root leaves the host's network alone.
 const { getuid } = process;

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { builtInPolicies, checkPolicy } from '../../actors/leader/scheduler/policies.ts';
-import { loadSchedulingPolicy, policySetting } from '../../runtime/scheduling-policy.ts';
+import { loadSchedulingPolicy, policySetting } from '../../runtime/peer/scheduling-policy.ts';
 import { loadPolicy } from '../../sim/policy/load.ts';
 import { startProgram } from '../../sim/policy/program.ts';
 import { patch } from './leader-world.ts';

@@ -3,10 +3,10 @@
 import 'reflect-metadata'; // x509 asks for it
 import type { ApiRequest } from '../../cluster/protocol/request.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
-import { createAuthority, issueClient, issueServing } from '../../runtime/http/certificates.ts';
-import type { KeyPair } from '../../runtime/http/certificates.ts';
-import { createClients } from '../../runtime/http/server.ts';
-import type { Clients } from '../../runtime/http/server.ts';
+import { createAuthority, issueClient, issueServing } from '../../runtime/api/http/certificates.ts';
+import type { KeyPair } from '../../runtime/api/http/certificates.ts';
+import { createClients } from '../../runtime/api/http/server.ts';
+import type { Clients } from '../../runtime/api/http/server.ts';
 import { freePort } from '../ports.ts';
 
 export interface Served {

@@ -15,7 +15,7 @@ import type { CertificateSigningRequest, KubeObject } from '../../cluster/object
 import { limits } from '../../cluster/limits.ts';
 import { list } from '../../cluster/state/query.ts';
 import { certificatesController } from '../../actors/leader/controllers/certificates.ts';
-import { createAuthority } from '../../runtime/http/certificates.ts';
+import { createAuthority } from '../../runtime/api/http/certificates.ts';
 import { createApiWorld } from './api-world.ts';
 import type { ApiWorld } from './api-world.ts';
 

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createSizer } from '../../runtime/ports/flows/sizer.ts';
+import { createSizer } from '../../runtime/streams/flows/sizer.ts';
 
 test('one size is set at a time; of those told meanwhile, the last; a failure holds up none', async () => {
   const log: string[] = [];

@@ -9,9 +9,9 @@ import * as assert from 'uvu/assert';
 import type { Slices } from '../../cluster/protocol/request.ts';
 import type { RequestId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import type { Exchange } from '../../runtime/http/exchange.ts';
-import { pull, takesGzip } from '../../runtime/http/slices.ts';
-import { createTurns } from '../../runtime/http/turns.ts';
+import type { Exchange } from '../../runtime/api/http/exchange.ts';
+import { pull, takesGzip } from '../../runtime/api/http/slices.ts';
+import { createTurns } from '../../runtime/api/http/turns.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
 

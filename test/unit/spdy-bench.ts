@@ -3,7 +3,7 @@
 
 import { constants, createDeflate, createInflate } from 'node:zlib';
 import type { Deflate } from 'node:zlib';
-import { dictionary } from '../../runtime/spdy/headers.ts';
+import { dictionary } from '../../runtime/streams/spdy/headers.ts';
 
 export interface SpdyClient {
   /** The frame of a new stream; each is compressed after the ones before. */

@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createStartQueue } from '../../runtime/ports/start-queue.ts';
+import { createStartQueue } from '../../runtime/engines/shared/start-queue.ts';
 
 test('starts run in order within their slots, also after failures', async () => {
   const queue = createStartQueue(2, 3_600_000);

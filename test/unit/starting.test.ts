@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ContainersEvent } from '../../cluster/ports.ts';
-import { mustBeFree } from '../../runtime/free-port.ts';
-import { openContainers } from '../../runtime/ports/containers.ts';
+import { mustBeFree } from '../../runtime/host/free-port.ts';
+import { openContainers } from '../../runtime/engines/containers.ts';
 
 test('a port that somebody holds is named, and the flag that chooses another', async () => {
   const server = createServer();

@@ -10,7 +10,7 @@ import { parseApplied } from '../../cluster/api/decoding/body.ts';
 import { yamlText } from '../../cluster/api/output/yaml.ts';
 import { readYaml } from '../../cluster/objects/yaml.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { readYamlFile } from '../../runtime/yaml-file.ts';
+import { readYamlFile } from '../../runtime/host/yaml-file.ts';
 
 const values = (input) => readYaml(input).map(({ value }) => value);
 

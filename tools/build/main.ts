@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { extractDescriptions } from '../../runtime/descriptions.ts';
+import { extractDescriptions } from '../../runtime/api/descriptions.ts';
 import { bundleDependencies } from './bundle-dependencies.ts';
 import { writeDashboard } from './dashboard.ts';
 import { writeMovedModules } from './moved-modules.ts';
@@ -16,7 +16,7 @@ for (const project of ['tsconfig.build.json', ...globSync('sim/**/tsconfig.build
   execFileSync(join('node_modules', '.bin', 'tsc'), ['-p', project, '--noCheck'], { stdio: 'inherit' });
 }
 for (const asset of globSync('sim/**/*.css')) cpSync(asset, join('dist', asset));
-writeFileSync(join('dist', 'runtime', 'descriptions.json'), JSON.stringify(extractDescriptions()));
+writeFileSync(join('dist', 'runtime', 'api', 'descriptions.json'), JSON.stringify(extractDescriptions()));
 writeFileSync(join('dist', 'scenario.schema.json'), execFileSync(process.execPath, ['sim/main.ts', 'schema']));
 bundleDependencies('dist');
 await writeDashboard('dist');

@@ -1,7 +1,7 @@
 // Damage to what a simulated disk holds, and what a peer is told that finds it. A disk of real files tells
 // damage from a write that a crash cut short by what follows it; so here: damage lies before the last record
 // written or in the snapshot, and whoever opens the disk is refused, in the words of the real adapter
-// (`runtime/ports/disk`). Damage to the very last record is not made: no reader of one copy could tell it
+// (`runtime/replication/disk`). Damage to the very last record is not made: no reader of one copy could tell it
 // from a write that was never finished, so it would be a lost acknowledgement without a word.
 // What always holds: damage says nothing until somebody opens the disk; a compacted log or a newer snapshot
 // takes the damage in what it replaces away with it.

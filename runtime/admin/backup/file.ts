@@ -1,0 +1,132 @@
+// The backup file, as docs/backup.md specifies it:
+//
+//     "shoal-backup 1\n" | time 8 | salt 16 | nonce 12 | AES-256-GCM(gzip(snapshot)) | tag 16 | SHA-256 32
+//
+// The tag authenticates the header and the contents. The checksum needs no key, so it tells damage from a wrong key.
+
+import { createCipheriv, createDecipheriv, createHash, randomBytes, scrypt } from 'node:crypto';
+import { open, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGzip, gunzipSync } from 'node:zlib';
+import { limits } from '../../../cluster/limits.ts';
+import { decodeState } from '../../../cluster/state/snapshot.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { syncDirectory } from '../../replication/disk/files.ts';
+
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface Summary { readonly revision: number; readonly objects: number }
+export interface Backup { readonly createdAt: Date; readonly state: State }
+
+const signature = 'shoal-backup ';
+const magic = `${signature}1\n`;
+const timeAt = magic.length, saltAt = timeAt + 8, nonceAt = saltAt + 16, headerBytes = nonceAt + 12;
+const tagBytes = 16, checksumBytes = 32;
+const algorithm = 'aes-256-gcm';
+const newline = 10;
+
+export const partialSuffix = '.partial';
+
+/** `path` gets the whole backup or stays as it was. Only an earlier backup is ever replaced. */
+export async function writeBackup(path: string, secret: Buffer, download: () => Promise<Chunks>): Promise<Summary> {
+  await checkDestination(path);
+  const header = randomBytes(headerBytes);
+  header.write(magic);
+  header.writeBigUInt64BE(BigInt(Date.now()), timeAt);
+  const key = await deriveKey(secret, header);
+  const temporary = `${path}.${randomBytes(4).toString('hex')}${partialSuffix}`;
+  const summary = { revision: 0, objects: 0 };
+  const file = await open(temporary, 'wx', 0o600);
+  try {
+    await pipeline(counted(await download(), summary), createGzip(),
+      (compressed) => writeFile(file, withChecksum(encrypted(compressed, key, header))));
+    await file.sync();
+    await rename(temporary, path);
+  } finally {
+    await file.close();
+    await rm(temporary, { force: true });
+  }
+  await syncDirectory(dirname(path));
+  return summary;
+}
+
+/** Checks everything that a restore relies on. */
+export async function readBackup(path: string, secret: Buffer): Promise<Backup> {
+  if (!await isBackup(path)) throw new Error(`${path} is not a Shoal backup, or its beginning is damaged`);
+  const bytes = await readFile(path), body = bytes.subarray(0, -checksumBytes);
+  const checksum = createHash('sha256').update(body).digest();
+  if (body.length < headerBytes + tagBytes || !checksum.equals(bytes.subarray(-checksumBytes))) {
+    throw new Error(`${path} is damaged or truncated: its checksum doesn't match; copy it again, or use another backup`);
+  }
+  if (bytes.toString('latin1', 0, timeAt) !== magic) throw new Error(`${path} has a newer format; upgrade Shoal to read it`);
+  const header = body.subarray(0, headerBytes);
+  const decipher = createDecipheriv(algorithm, await deriveKey(secret, header), header.subarray(nonceAt))
+    .setAAD(header).setAuthTag(body.subarray(-tagBytes));
+  const compressed = decipher.update(body.subarray(headerBytes, -tagBytes));
+  try {
+    decipher.final();
+  } catch {
+    throw new Error(`wrong key for ${path}, or the file was tampered with; use the key that it was written with`);
+  }
+  const state = decodeState(gunzipSync(compressed, { maxOutputLength: limits.snapshotBytesMax }));
+  if ('refusal' in state) throw new Error(`${path} can't be restored: ${state.refusal}`);
+  return { createdAt: new Date(Number(header.readBigUInt64BE(timeAt))), state };
+}
+
+async function checkDestination(path: string): Promise<void> {
+  const [parent, existing] = await Promise.all([dirname(path), path].map((each) => stat(each).catch(() => null)));
+  if (!parent?.isDirectory()) throw new Error(`there is no directory ${dirname(path)}; create it first`);
+  if (!existing || (existing.isFile() && existing.size === 0) || await isBackup(path)) return;
+  throw new Error(`${path} exists and is not a backup; choose another file name`);
+}
+
+async function isBackup(path: string): Promise<boolean> {
+  const stats = await stat(path).catch((error: NodeJS.ErrnoException) => {
+    throw new Error(`can't read the backup ${path} (${error.code})`);
+  });
+  if (!stats.isFile()) return false;
+  const file = await open(path);
+  const { buffer } = await file.read(Buffer.alloc(signature.length)).finally(() => file.close());
+  return buffer.toString() === signature;
+}
+
+/** The key file may hold a passphrase, hence scrypt. These costs take 16 MiB, which a peer can spare. */
+function deriveKey(secret: Buffer, header: Buffer): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    scrypt(secret, header.subarray(saltAt, nonceAt), 32, { N: 2 ** 14, r: 8, p: 5 },
+      (error, key) => (error === null ? resolve(key) : reject(error)));
+  });
+}
+
+/** Passes a snapshot through and fills in `summary`. Fails unless it has as many objects as its first line says. */
+async function* counted(chunks: Chunks, summary: { revision: number; objects: number }): AsyncGenerator<Uint8Array> {
+  const start: Uint8Array[] = [];
+  let lines = 0;
+  for await (const chunk of chunks) {
+    if (lines === 0) start.push(chunk);
+    for (let at = chunk.indexOf(newline); at >= 0; at = chunk.indexOf(newline, at + 1)) lines += 1;
+    yield chunk;
+  }
+  const first = Buffer.concat(start);
+  const head = lines === 0 ? null : JSON.parse(first.toString('utf8', 0, first.indexOf(newline))) as Summary;
+  if (head?.objects !== lines - 1) throw new Error('the peer sent only part of the state; try again');
+  summary.revision = head.revision;
+  summary.objects = head.objects;
+}
+
+async function* encrypted(chunks: Chunks, key: Buffer, header: Buffer): AsyncGenerator<Uint8Array> {
+  const cipher = createCipheriv(algorithm, key, header.subarray(nonceAt)).setAAD(header);
+  yield header;
+  for await (const chunk of chunks) yield cipher.update(chunk);
+  yield Buffer.concat([cipher.final(), cipher.getAuthTag()]);
+}
+
+async function* withChecksum(chunks: Chunks): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  yield hash.digest();
+}

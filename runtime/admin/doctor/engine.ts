@@ -1,0 +1,39 @@
+// Checks the container runtime that the peer would use.
+
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { findEngine, otherSockets } from '../../engines/docker/discovery.ts';
+import { usesContainerd } from '../../engines/choice.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { findingsOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import { localHost } from './host.ts';
+
+const { ok, warn, fail } = findingsOf('engine');
+
+export async function checkEngine(dir: string, settings: Settings): Promise<Finding | Finding[]> {
+  const { runtime, engine } = settings;
+  if (runtime === 'process') return ok('none needed: pods run as processes');
+  if (usesContainerd(settings)) return checkCri(settings.runtimeEndpoint);
+  const found = await findEngine(dockerSockets(dir, engine !== null));
+  if ('version' in found) return ok(`Docker ${found.version}`);
+  const fix = 'install Docker and run `systemctl enable --now docker`, set DOCKER_HOST, or use --runtime containerd';
+  if (runtime === 'docker' || engine !== null) return fail(found.problem, fix);
+  return warn(`${found.problem}, so pods would run as processes, without isolation`, fix);
+}
+
+async function checkCri(socket: string | undefined): Promise<Finding[]> {
+  const { version, problems } = await (await import('../../engines/containerd/check.ts')).checkContainerd(socket);
+  if (problems.length === 0) return [ok(`containerd ${version}`)];
+  return problems.map((problem) => {
+    const [message = '', ...fix] = problem.split('; ');
+    return fail(message, fix.join('; '));
+  });
+}
+
+/** Those that `selectEngine` would try. */
+function dockerSockets(dir: string, usedBefore: boolean): (string | undefined)[] {
+  if (process.env['DOCKER_HOST']) return [undefined];
+  if (usedBefore) return [localHost.read(join(dir, 'runtime/docker-socket')) ?? undefined];
+  return [undefined, ...otherSockets(process.env, homedir())];
+}

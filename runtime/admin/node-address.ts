@@ -1,0 +1,87 @@
+// Chooses the node's IP address at each start, and notices when the host loses it.
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { deviceOf, hasDevice, hostAddresses } from '../host/interfaces.ts';
+import { hostOf } from '../replication/libp2p/addresses.ts';
+import type { Settings } from '../peer/settings.ts';
+import { isOwnAddress } from '../host/free-port.ts';
+
+type NodeAddress = Pick<Settings, 'hostIP' | 'hostIPSource' | 'hostDevice'>;
+
+export interface AddressRequest {
+  /** `--node-ip`: an address, or `auto`. */
+  readonly given: string | undefined;
+  readonly listen: string;
+  /** A member's `host:port`, if the command line names one. */
+  readonly member: string | undefined;
+}
+
+export interface AddressWatch {
+  /** Why the node can't be reached at its address, or null. */
+  problem(): string | null;
+  /** Resolves when a detected address has been replaced by another. */
+  readonly changed: Promise<void>;
+}
+
+const checkMs = 2_000;
+
+/** `stored` is null at the first start. A node keeps its address for as long as the host has it. */
+export async function chooseAddress(stored: NodeAddress | null, request: AddressRequest): Promise<NodeAddress> {
+  const { given } = request;
+  if (given !== undefined && given !== 'auto') {
+    const wasLocal = stored?.hostIP === given && stored.hostIPSource === 'given';
+    return { hostIP: given, hostIPSource: wasLocal || await isOwnAddress(given) ? 'given' : 'external' };
+  }
+  if (stored === null || given === 'auto') return detected(await leadingToCluster(request) ?? hostAddresses()[0]?.ip);
+  const { hostIP, hostIPSource } = stored;
+  if (hostIPSource === 'given' || hostIPSource === 'external') return { hostIP, hostIPSource };
+  if (await isOwnAddress(hostIP)) return detected(hostIP);
+  // Older releases didn't record where the address came from. One that the host lacks may be a NAT's.
+  if (hostIPSource === undefined && request.member === undefined) return { hostIP };
+  const next = await leadingToCluster(request) ?? successor(stored);
+  return next === undefined ? { hostIP, hostIPSource: 'detected', hostDevice: stored.hostDevice } : detected(next);
+}
+
+export function watchAddress(address: NodeAddress): AddressWatch {
+  const { hostIP, hostIPSource } = address;
+  const changed = Promise.withResolvers<void>();
+  let isGone = false;
+  async function check(): Promise<void> {
+    isGone = !await isOwnAddress(hostIP);
+    if (isGone && hostIPSource === 'detected' && successor(address) !== undefined) changed.resolve();
+    else setTimeout(() => void check(), checkMs).unref();
+  }
+  if (hostIPSource === 'given' || hostIPSource === 'detected') void check();
+  const problem = `the machine no longer has the address ${hostIP}; `
+    + 'restore it, or restart the peer with --node-ip ADDRESS or --node-ip auto';
+  return { problem: () => (isGone ? problem : null), changed: changed.promise };
+}
+
+function detected(hostIP = '127.0.0.1'): NodeAddress {
+  return { hostIP, hostIPSource: 'detected', hostDevice: deviceOf(hostIP) };
+}
+
+/** An interface that is between two DHCP leases is waited for: another one may not lead to the cluster. */
+function successor({ hostDevice }: NodeAddress): string | undefined {
+  const addresses = hostAddresses();
+  const same = addresses.find(({ device }) => device === hostDevice);
+  return hostDevice !== undefined && hasDevice(hostDevice) ? same?.ip : (same ?? addresses[0])?.ip;
+}
+
+async function leadingToCluster({ listen, member }: AddressRequest): Promise<string | undefined> {
+  if (deviceOf(hostOf(listen)) !== undefined) return hostOf(listen);
+  if (member === undefined) return undefined;
+  // Connecting a UDP socket sends nothing, but makes the kernel choose a route and a source address.
+  const socket = createSocket('udp4');
+  try {
+    socket.connect(Number(member.split(':').at(-1)), hostOf(member));
+    await once(socket, 'connect');
+    const { address } = socket.address();
+    return deviceOf(address) === undefined ? undefined : address;
+  } catch {
+    return undefined;
+  } finally {
+    socket.close();
+  }
+}

@@ -1,0 +1,73 @@
+// Requests on their way in, with their bodies. Whoever sends one may have shown a certificate, or a token
+// that nobody has looked at yet.
+//
+// What always holds: a body is at most `requestBodyBytesMax`; all that are not whole yet are bounded
+// together, more tightly for connections on which nobody has proved who they are; one that does not end in
+// time is given up; of a client that goes away in the middle nothing is kept and nothing is told; requests
+// that arrive all at once are handed on over several turns of the event loop.
+
+import { isProxyPath } from '../../../cluster/protocol/forward.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import type { ApiResponse } from '../../../cluster/protocol/request.ts';
+import { limits } from '../../../cluster/limits.ts';
+import type { Exchange } from './exchange.ts';
+import { createTurns } from './turns.ts';
+
+/** The whole body, or the answer to give instead. */
+type Done = (body: Uint8Array | null, error: ApiResponse | null) => void;
+
+export interface Bodies { read(exchange: Exchange, isKnown: boolean, done: Done): void }
+
+export function createBodies(): Bodies {
+  const known = { bytes: 0, max: limits.bodiesBytesMax };
+  const unknown = { bytes: 0, max: limits.unprovenBodiesBytesMax };
+  const turns = createTurns();
+
+  function read(exchange: Exchange, isKnown: boolean, done: Done): void {
+    const all = isKnown ? known : unknown;
+    let parts: Buffer[] = [], bytes = 0, settled = false;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const release = (): readonly Buffer[] => {
+      const held = parts;
+      settled = true;
+      parts = [];
+      all.bytes -= bytes;
+      clearTimeout(timer);
+      return held;
+    };
+    const refuse = (response: ApiResponse): void => {
+      release();
+      done(null, response);
+    };
+    const whole = (): void => {
+      clearTimeout(timer);
+      turns.take(() => {
+        if (settled) return;
+        const held = release();
+        done(held.length > 1 ? Buffer.concat(held) : held[0] ?? null, null);
+      });
+    };
+    exchange.onClose(() => { if (!settled) release(); });
+    if (exchange.method === 'GET' || exchange.method === 'HEAD') return whole();
+    // The body stays unread until the request is authorized, and then streams to the backend.
+    if (isProxyPath(exchange.target)) return whole();
+    timer = setTimeout(() => refuse(tooSlow()), limits.bodyMsMax);
+    exchange.onBody((part) => {
+      if (settled) return;
+      bytes += part.length;
+      all.bytes += part.length;
+      if (bytes > limits.requestBodyBytesMax) refuse(tooLarge());
+      else if (all.bytes > all.max) refuse(tooMany());
+      else parts.push(part);
+    }, whole);
+  }
+
+  return { read };
+}
+
+const tooLarge = (): ApiResponse => failure(413, 'RequestEntityTooLarge',
+  `Request entity too large: limit is ${limits.requestBodyBytesMax}`);
+const tooMany = (): ApiResponse => failure(429, 'TooManyRequests',
+  'this peer is receiving too many request bodies; please try again later');
+const tooSlow = (): ApiResponse =>
+  failure(408, 'Timeout', `the request body did not end within ${limits.bodyMsMax / 1_000} s`);

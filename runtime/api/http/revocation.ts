@@ -1,0 +1,35 @@
+// Decides whether credentials that were valid when a connection or a request began still are.
+
+import { X509Certificate } from 'node:crypto';
+import { parseToken } from '../../../cluster/api/access/jwt.ts';
+import type { Trust } from '../../../cluster/api/certificates/trust.ts';
+
+export interface Revocations {
+  isCertificateRevoked(certificate: X509Certificate): boolean;
+  isTokenRevoked(token: string): boolean;
+}
+
+/** The organizational unit that ties a certificate to a peer's membership. */
+export const peerUnit = (peerId: string): string => `shoal:peer:${peerId}`;
+
+/** The peer whose departure revokes this certificate, if any. */
+export function owningPeer({ subject }: X509Certificate): string | null {
+  return /^OU=shoal:peer:(\w+)$/m.exec(subject)?.[1] ?? null;
+}
+
+export function revocationsOf(trust: Trust, members: readonly string[], tokenKeys: readonly string[]): Revocations {
+  const authorities = [trust.authority.cert, ...trust.previous].map((pem) => new X509Certificate(pem).publicKey);
+  const wasRotated = trust.crossSigned.length > 0;
+  return {
+    isCertificateRevoked(certificate) {
+      const peer = owningPeer(certificate);
+      if (peer !== null && !members.includes(peer)) return true;
+      // TLS verified it against the CAs of the time when the connection was accepted.
+      return wasRotated && !authorities.some((key) => certificate.verify(key));
+    },
+    isTokenRevoked(token) {
+      const kid = parseToken(token)?.kid ?? '';
+      return kid !== '' && !tokenKeys.includes(kid);
+    },
+  };
+}

@@ -1,0 +1,272 @@
+// The HTTPS API of one peer: HTTP/2 and HTTP/1.1 on one port, clients known by their certificate or by a
+// bearer token. It turns requests into `request` events and carries the peer's answers back; what a request
+// means is not known here, nor whom a token stands for.
+//
+// What always holds: bodies, streams and connections are bounded; a client that reads too slowly loses its
+// stream, not the peer its memory; after `request-closed` nothing more is sent for that request.
+
+import { createSecureServer } from 'node:http2';
+import type { Http2SecureServer } from 'node:http2';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { TLSSocket } from 'node:tls';
+import { requestId } from '../../../cluster/ids.ts';
+import type { RequestId } from '../../../cluster/ids.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import type { UserInfo } from '../../../cluster/protocol/request.ts';
+import type { ClientsEvent, ClientsPort } from '../../../cluster/ports.ts';
+import type { KeyPair } from './certificates.ts';
+import { createAnswers } from './answers.ts';
+import { createBodies } from './bodies.ts';
+import { createCallers } from './callers.ts';
+import { isDashboardPage, serveDashboardPage } from './dashboard-page.ts';
+import { http1Exchange, http2Exchange } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
+import type { Revocations } from './revocation.ts';
+import { createStreamClients } from './streams/clients.ts';
+import type { UpgradeExchange } from './streams/upgrade.ts';
+import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
+import { createIdleConnections } from './idle.ts';
+import { tendSession } from './sessions.ts';
+import { isKubeletPath } from '../../../cluster/api/verbs/kubelet-pages.ts';
+
+export interface ServerOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly ca: string;
+  readonly serving: KeyPair;
+  /** Serve only the kubelet's pages of this node. */
+  readonly kubeletOf?: string;
+}
+
+export interface Clients extends ClientsPort {
+  /** Serves one address until `close`; may be called for several. Errors (a port in use) reject. */
+  listen(options: ServerOptions): Promise<void>;
+  /** Shows new clients this certificate. */
+  renew(ca: string, serving: KeyPair): void;
+  /** Refuses revoked credentials from now on, and breaks off the watches and streams that were opened with them. */
+  revoke(revocations: Revocations): void;
+  close(): Promise<void>;
+}
+
+/** Simultaneous connects queue up to here; Node's default of 511 stalls a thousand clients. */
+const backlog = 4_096;
+/** Answered to whoever asks, as an API server does for its load balancer. */
+const openPaths = new Set(['/healthz', '/livez', '/readyz', '/version']);
+const wantedHeaders = [
+  'accept', 'content-type', 'user-agent', 'accept-encoding', 'if-none-match', 'audit-id',
+] as const;
+
+export function createClients(deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs): Clients {
+  const open = new Map<RequestId, Exchange>();
+  /** The bearer token of a request, or null if it was authenticated by a certificate. */
+  const credentials = new WeakMap<Exchange, string | null>();
+  const proxyStatuses = new WeakMap<Exchange, number>();
+  const answers = createAnswers((id) => closed(id), destroy);
+  const streams = createStreamClients(deliver);
+  const callers = createCallers(), bodies = createBodies(), idle = createIdleConnections(idleMs);
+  const connections = new Set<TLSSocket>();
+  const servers: Http2SecureServer[] = [];
+  let count = 0;
+
+  function serve(exchange: Exchange, upgrade: UpgradeExchange | null = null): void {
+    if (callers.isBarred(exchange.socket)) return exchange.destroy();
+    exchange.onClose(idle.use(exchange.socket));
+    const { target, method } = exchange, cut = target.indexOf('?');
+    const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
+    if (upgrade === null && isDashboardPage(method, path)) return serveDashboardPage(exchange, path);
+    const known = callers.userOf(exchange.socket);
+    const shown = bearerToken(exchange.headers.authorization) ?? upgrade?.token ?? null;
+    const token = known === null ? shown : null;
+    const isOpen = openPaths.has(path) && (method === 'GET' || method === 'HEAD');
+    if (known === null && token === null && !isOpen) {
+      exchange.answer(failure(401, 'Unauthorized', 'Unauthorized'));
+      return callers.answered(exchange, 401);
+    }
+    const who = { user: known ?? anonymous, ...token === null ? {} : { token } };
+    bodies.read(exchange, callers.isKnown(exchange.socket), (body, error) => {
+      if (error !== null) return exchange.answer(error);
+      // The certificate may have been revoked while the body was arriving.
+      if (known !== null && callers.userOf(exchange.socket) === null) return exchange.destroy();
+      if (known !== null || token !== null) credentials.set(exchange, token);
+      const id = requestId(String((count += 1)));
+      open.set(id, exchange);
+      exchange.onClose(() => closed(id));
+      const headers: Record<string, string> = {};
+      for (const name of wantedHeaders) {
+        const value = exchange.headers[name];
+        if (typeof value === 'string') headers[name] = value;
+      }
+      for (const name in exchange.headers) {
+        if (name.startsWith('impersonate-')) headers[name] = exchange.values(name).join('\n');
+      }
+      if (upgrade !== null) {
+        headers['upgrade'] = String(upgrade.headers.upgrade).toLowerCase();
+        streams.add(id, upgrade);
+      }
+      const sourceIP = exchange.socket.remoteAddress?.replace(/^::ffff:/, '');
+      const from = { received: exchange.headers, ...sourceIP === undefined ? {} : { sourceIP } };
+      deliver({ type: 'request', request: { id, method, path, query, headers, body, ...who, ...from } });
+    });
+  }
+
+  function closed(id: RequestId): void {
+    streams.forget(id);
+    answers.forget(id);
+    const exchange = open.get(id), status = exchange && proxyStatuses.get(exchange);
+    if (open.delete(id)) deliver({ type: 'request-closed', id, ...status === undefined ? {} : { status } });
+  }
+
+  /** Queues a part of a stream; a client that is too far behind is cut off. */
+  function chunk(id: RequestId, data: string | Uint8Array, taken?: () => void): void {
+    const exchange = open.get(id);
+    if (exchange === undefined || answers.behind(id, data)) return;
+    exchange.write(data, taken);
+    if (exchange.waiting() > limits.watchBufferBytesMax) destroy(id);
+  }
+
+  function drained(id: RequestId, bytes: number): () => void {
+    return () => { if (open.has(id)) deliver({ type: 'request-drained', id, bytes }); };
+  }
+
+  function destroy(id: RequestId): void {
+    open.get(id)?.destroy();
+    // Not from inside a call into the port.
+    setImmediate(() => closed(id));
+  }
+
+  return {
+    chunk: (id, data) => chunk(id, data, typeof data === 'string' ? undefined : drained(id, data.length)),
+    tell(ids, text) {
+      const data = ids.length === 1 ? text : Buffer.from(text);
+      for (const id of ids) chunk(id, data);
+    },
+    upgrade: (id, wanted) => streams.upgrade(id, wanted, closed),
+    forward(id, request) {
+      import('./proxy.ts').then(({ forward }) => {
+        const exchange = open.get(id);
+        if (exchange === undefined) return;
+        callers.answered(exchange, 200);
+        forward(exchange, request, (status) => proxyStatuses.set(exchange, status));
+      }).catch((error: unknown) => {
+        // HTTP/2 allows characters in paths and headers that HTTP/1.1 does not.
+        open.get(id)?.answer(failure(400, 'BadRequest', `cannot forward this request: ${String(error)}`));
+      });
+    },
+    flowOutput: streams.output,
+    flowEnd(id, flow, end) {
+      // Of an exec or attach the peer has forgotten by now.
+      if (streams.end(id, flow, end)) open.delete(id);
+    },
+    flowGrant: streams.grant, breakOff: destroy,
+    respond(id, answer) {
+      const exchange = open.get(id);
+      if (exchange !== undefined && answers.respond(id, exchange, answer)) return;
+      open.delete(id);
+      if (exchange !== undefined) callers.answered(exchange, answer.status);
+      exchange?.answer(answer);
+    },
+    open(id, status, headers, first = null) {
+      const exchange = open.get(id);
+      if (exchange === undefined) return;
+      exchange.begin(status, headers);
+      if (exchange.method !== 'HEAD') return first === null ? undefined : answers.begin(id, exchange, first);
+      // Whoever asked for the headers alone has all there is.
+      exchange.end();
+      setImmediate(() => closed(id));
+    },
+    end(id) {
+      if (answers.end(id)) return;
+      open.get(id)?.end();
+      open.delete(id);
+    },
+    async listen(options) {
+      const secure = secureServer(options, options.kubeletOf === undefined ? serve : asKubelet(options.kubeletOf, serve));
+      secure.maxConnections = limits.clientConnectionsMax;
+      secure.on('secureConnection', (socket) => {
+        connections.add(socket);
+        idle.add(socket);
+        socket.on('close', () => connections.delete(socket));
+        socket.on('error', () => socket.destroy());
+      });
+      secure.on('session', (session) => tendSession(session, callers.isKnown, idleMs));
+      secure.on('tlsClientError', () => undefined);
+      secure.on('sessionError', () => undefined);
+      await new Promise<void>((done, fail) => {
+        secure.once('error', fail);
+        secure.listen({ host: options.host, port: options.port, backlog }, () => {
+          secure.off('error', fail);
+          done();
+        });
+      });
+      servers.push(secure);
+    },
+    renew(ca, { cert, key }) {
+      for (const server of servers) server.setSecureContext({ ca, cert, key, minVersion: 'TLSv1.2' });
+    },
+    revoke(revocations) {
+      callers.revoke(revocations);
+      for (const [id, exchange] of open) {
+        const token = credentials.get(exchange);
+        if (token === undefined) continue;
+        if (token === null ? callers.userOf(exchange.socket) === null : revocations.isTokenRevoked(token)) destroy(id);
+      }
+    },
+    async close() {
+      const closed = servers.map((server) => new Promise<void>((done) => server.close(() => done())));
+      for (const socket of connections) socket.destroy();
+      await Promise.all(closed);
+    },
+  };
+}
+
+type Serve = (exchange: Exchange, upgrade?: UpgradeExchange | null) => void;
+
+const asKubelet = (node: string, serve: Serve): Serve => (exchange, upgrade) => {
+  const [path = ''] = exchange.target.split('?');
+  if (!isKubeletPath(path)) return exchange.answer(failure(404, 'NotFound', 'the kubelet has no such page'));
+  serve(Object.assign(exchange, { target: `/api/v1/nodes/${node}${path}` }), upgrade);
+};
+
+/** HTTP/2, HTTP/1.1 and its upgrades, all as exchanges. */
+function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
+  const secure = createSecureServer({
+    allowHTTP1: true, requestCert: true, rejectUnauthorized: false,
+    ca: options.ca, cert: options.serving.cert, key: options.serving.key, minVersion: 'TLSv1.2',
+    // HTTP/2 counts at least 32 bytes for each header.
+    maxHeaderListPairs: limits.requestHeaderBytesMax / 32,
+    settings: {
+      maxConcurrentStreams: 1_000, initialWindowSize: limits.streamWindowBytes,
+      maxHeaderListSize: limits.requestHeaderBytesMax,
+    },
+  }, (request, response) => {
+    serve(http1Exchange(request as object as IncomingMessage, response as object as ServerResponse));
+  });
+  // The listener above makes Node put its compatibility layer on every stream; HTTP/1.1 does without.
+  secure.removeAllListeners('stream');
+  // Behind the flags come the headers as they were sent; Node's types don't say so.
+  secure.on('stream', (stream, headers, ...more: readonly unknown[]) => {
+    // It is told of in a later turn than it came: its connection may have broken since.
+    if (stream.session?.destroyed !== false) return;
+    serve(http2Exchange(stream, headers, more[1] as readonly string[]));
+  });
+  // Node's HTTP/1.1 asks this of a server; HTTP/2's does not declare it.
+  Object.assign(secure, {
+    shouldUpgradeCallback: isUpgrade, keepAliveTimeout: limits.clientIdleMs,
+    maxHeaderSize: limits.requestHeaderBytesMax, maxHeadersCount: 0,
+  });
+  secure.on('upgrade', (request: IncomingMessage, socket: TLSSocket, head: Buffer) => {
+    const exchange = upgradeExchange(request, socket, head);
+    serve(exchange, exchange);
+  });
+  return secure;
+}
+
+const anonymous: UserInfo = { name: 'system:anonymous', groups: ['system:unauthenticated'] };
+
+/** Source: RFC 6750, section 2.1; apiserver authentication/request/bearertoken. */
+function bearerToken(header: string | undefined): string | null {
+  if (header === undefined) return null;
+  const [scheme = '', token = ''] = header.trim().split(' ', 2);
+  return scheme.toLowerCase() === 'bearer' && token !== '' ? token : null;
+}

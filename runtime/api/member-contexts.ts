@@ -1,0 +1,19 @@
+// The other members' API servers, for a kubeconfig that outlives the peer that wrote it.
+
+import { apiPortKey } from '../../actors/agents/kubelet/registration.ts';
+import type { Peer } from '../../actors/peer.ts';
+import { nodeOf } from '../../actors/replication/member-nodes.ts';
+import type { KubeconfigPeer } from './http/kubeconfig.ts';
+
+/** Each context repeats the CA, and the file is rewritten whenever one changes. */
+const contextsMax = 50;
+
+export function memberContexts(peer: Pick<Peer, 'id' | 'state' | 'log'>): KubeconfigPeer[] {
+  const names = peer.log().members.filter(({ id }) => id !== peer.id).map(({ name }) => name).sort();
+  return names.slice(0, contextsMax).flatMap((name) => {
+    const node = nodeOf(peer.state(), name);
+    const host = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+    const port = node?.metadata.annotations?.[apiPortKey];
+    return host === undefined || port === undefined ? [] : [{ name, server: `https://${host}:${port}` }];
+  });
+}

@@ -1,0 +1,106 @@
+// Shoal's CNI plugin, through which containerd connects a sandbox to the pod network.
+//
+// The peer picks the address and loads the pod's rules, and then leaves the link's settings in a file named after the
+// pod. The plugin is therefore the same for all peers that share a containerd.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import { vethName } from '../../network/podnetwork/bridge.ts';
+import type { Bridge } from '../../network/podnetwork/bridge.ts';
+import type { Lease } from '../../network/podnetwork/leases.ts';
+import { macOf } from '../../network/podnetwork/names.ts';
+import { settles } from './client.ts';
+import type { CriClient } from './client.ts';
+import { readDaemonConfig } from './daemon-config.ts';
+import type { DaemonConfig } from './daemon-config.ts';
+
+const name = 'shoal';
+/** containerd uses the first file in alphabetical order. */
+const configFile = '00-shoal.conflist';
+const requestDir = '/run/shoal-cni';
+
+/** DEL has nothing to do, because the kernel removes a veth pair together with its namespace. */
+const plugin = `#!/bin/sh
+# Installed by Shoal. Connects a pod's network namespace to its node's bridge.
+[ "$CNI_COMMAND" != VERSION ] || echo '{"cniVersion":"0.4.0","supportedVersions":["0.4.0"]}'
+[ "$CNI_COMMAND" = ADD ] || exit 0
+set -e
+PATH=$PATH:/usr/sbin:/sbin:/usr/bin:/bin
+uid=\${CNI_ARGS##*K8S_POD_UID=}
+request=${requestDir}/\${uid%%;*}
+[ -f "$request" ] || { echo 'this network is only for the pods of Shoal' >&2; exit 1; }
+read -r bridge veth mtu mac address gateway <"$request"
+create() {
+  ip -batch - <<END
+link add $veth mtu $mtu master $bridge type veth peer name $CNI_IFNAME address $mac mtu $mtu netns $CNI_NETNS
+link set $veth type bridge_slave hairpin on
+link set $veth alias $bridge/cni up
+END
+}
+# The namespace of a dead sandbox may still hold this address's link.
+create 2>/dev/null || { ip link delete "$veth" 2>/dev/null || true; create; }
+nsenter --net="$CNI_NETNS" ip -batch - <<END
+address add $address broadcast + dev $CNI_IFNAME
+link set $CNI_IFNAME up
+route add default via $gateway
+END
+printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"}],' "$CNI_IFNAME" "$CNI_NETNS"
+printf '"ips":[{"version":"4","interface":0,"address":"%s","gateway":"%s"}]}' "$address" "$gateway"
+`;
+
+const network = `${JSON.stringify({ cniVersion: '0.4.0', name, plugins: [{ type: name }] }, null, 2)}\n`;
+
+const pluginPath = ({ cniBinDirs: [dir = ''] }: DaemonConfig): string => join(dir, name);
+
+export function cniProblems({ cniBinDirs, cniConfDir, needsLoopbackPlugin }: DaemonConfig): string[] {
+  const problems = [];
+  if (needsLoopbackPlugin && !cniBinDirs.some((dir) => existsSync(join(dir, 'loopback')))) {
+    problems.push(`containerd needs the CNI plugin "loopback" in ${cniBinDirs.join(' or ')}; install the package `
+      + 'containernetworking-plugins, and link the plugin there if it is in /usr/lib/cni or /usr/libexec/cni');
+  }
+  const files = existsSync(cniConfDir) ? readdirSync(cniConfDir) : [];
+  const earlier = files.find((file) => /\.(conf|conflist|json)$/.test(file) && file < configFile);
+  if (earlier !== undefined) {
+    problems.push(`containerd would use ${join(cniConfDir, earlier)} instead of Shoal's pod network; move that file away`);
+  }
+  return problems;
+}
+
+/** Installs the plugin and its network if they are missing, and waits until containerd uses them. */
+export async function ensureCni(cri: CriClient, config: DaemonConfig): Promise<void> {
+  const [problem] = cniProblems(config);
+  if (problem !== undefined) throw new Error(problem);
+  const configPath = join(config.cniConfDir, configFile);
+  install(pluginPath(config), plugin, 0o755);
+  install(configPath, network, 0o644);
+  const isLoaded = ({ networks }: DaemonConfig): boolean => networks.includes(name);
+  if (isLoaded(config) || await settles(() => readDaemonConfig(cri).then(isLoaded))) return;
+  throw new Error(`containerd has not loaded ${configPath}; check its log, and restart it`);
+}
+
+export function removeCni(config: DaemonConfig): void {
+  rmSync(join(config.cniConfDir, configFile), { force: true });
+  rmSync(pluginPath(config), { force: true });
+}
+
+/** Lets the plugin connect this pod while `runSandbox` runs. */
+export async function withLink<Result>(bridge: Bridge, { uid, ip }: Lease, runSandbox: () => Promise<Result>): Promise<Result> {
+  const { subnet, mtu } = bridge;
+  const request = join(requestDir, encodeURIComponent(uid));
+  mkdirSync(requestDir, { recursive: true, mode: 0o700 });
+  writeFileSync(request, `${bridge.name} ${vethName(ip)} ${mtu} ${macOf(ip)} ${ip}/${subnet.prefix} ${firstAddress(subnet)}\n`);
+  try {
+    return await runSandbox();
+  } finally {
+    rmSync(request, { force: true });
+  }
+}
+
+function install(path: string, text: string, mode: number): void {
+  if (existsSync(path) && readFileSync(path, 'utf8') === text) return;
+  const draft = `${path}.${process.pid}`;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(draft, text, { mode });
+  renameSync(draft, path);
+}

@@ -1,0 +1,161 @@
+// Creates, finds and removes one peer's containers. Each has a directory with its log and termination message.
+
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { limits } from '../../../cluster/limits.ts';
+import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
+import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
+import { podLabels, podOf } from '../shared/facts.ts';
+import type { Labels } from '../shared/facts.ts';
+import { firstBytes, logBytesMax, logLinesMax } from '../docker/messages.ts';
+import { cgroupParents, isCgroupV2, limitPids } from './cgroups.ts';
+import { CriError, hasCode, nullIfGone } from './client.ts';
+import type { CriClient } from './client.ts';
+import { containerConfig, resourcesOf } from './container-config.ts';
+import { findImage } from './images.ts';
+import { kubernetesLabels, label } from './labels.ts';
+import type { LogFiles } from './log-files.ts';
+import { containerState } from './messages.ts';
+import type { Container } from './messages.ts';
+import type { Sandboxes } from './sandboxes.ts';
+
+const messageFile = 'termination-message';
+
+export class Containers {
+  readonly #cri: CriClient;
+  readonly #owner: string;
+  readonly #sandboxes: Sandboxes;
+  readonly #logs: LogFiles;
+
+  constructor(cri: CriClient, owner: string, sandboxes: Sandboxes, logs: LogFiles) {
+    this.#cri = cri;
+    this.#owner = owner;
+    this.#sandboxes = sandboxes;
+    this.#logs = logs;
+  }
+
+  async list(): Promise<ContainerFact[]> {
+    const ids = await this.#idsWith({ [label.owner]: this.#owner });
+    const containers = await Promise.all(ids.map((id) => nullIfGone(this.get(id))));
+    return Promise.all(containers.filter((container) => container !== null).map((container) => this.factOf(container)));
+  }
+
+  async get(id: string): Promise<Container> {
+    const container = (await nullIfGone(this.#cri.call('ContainerStatus', { id })))?.container;
+    if (container?.labels[label.owner] !== this.#owner) throw new CriError('NOT_FOUND', `no such container: ${id}`);
+    this.#logs.observe(container);
+    return container;
+  }
+
+  async create(spec: ContainerSpec): Promise<string> {
+    const identity = {
+      ...podLabels(this.#owner, 'container', spec.pod, spec.attempt), [label.container]: spec.name, [label.sandbox]: spec.sandbox,
+    };
+    const [[existing], sandbox, image] = await Promise.all([
+      this.#idsWith(identity), this.#sandboxes.get(spec.sandbox), findImage(this.#cri, spec.image),
+    ]);
+    if (existing !== undefined) return existing;
+    if (image === null) throw new Error(`No such image: ${spec.image}`);
+    const folder = `${spec.name}_${spec.attempt}`;
+    const dir = join(this.#sandboxes.dirOf(sandbox.labels), folder);
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const labels = {
+      ...identity, ...specLabels(spec),
+      [label.imageId]: image.id, [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
+    };
+    const { id } = await this.#cri.call('CreateContainer', {
+      sandbox: sandbox.id,
+      config: { ...containerConfig(withMessageFile(spec, dir), image), labels, logPath: join(folder, 'log') },
+      sandboxConfig: this.#sandboxes.configOf(sandbox.labels, { security: { privileged: spec.security?.privileged } }),
+    });
+    return id;
+  }
+
+  async start(id: string): Promise<ContainerFact> {
+    const container = await this.get(id);
+    if (container.state !== containerState.created) return this.factOf(container);
+    const { [label.cgroupParent]: parent = '', [label.pidsLimit]: pidsLimit } = container.labels;
+    const limitsPids = pidsLimit !== undefined && !isCgroupV2();
+    if (limitsPids && parent === cgroupParents.cgroupfs) limitPids(parent, id, pidsLimit);
+    await this.#cri.call('StartContainer', { id });
+    // systemd writes its own limit when it creates the scope.
+    if (limitsPids && parent === cgroupParents.systemd) limitPids(parent, id, pidsLimit);
+    return this.factOf(await this.get(id));
+  }
+
+  async stop(id: string, graceMs: number): Promise<void> {
+    const request = { id, graceSeconds: Math.ceil(graceMs / 1000) };
+    try {
+      await this.#cri.call('StopContainer', request, graceMs + limits.runtimeCallTimeoutMs);
+    } catch (error) {
+      // containerd can report an error for a container that exits by itself at that moment.
+      if (!hasCode(error, 'NOT_FOUND') && (await this.get(id)).state !== containerState.exited) throw error;
+    }
+  }
+
+  async update(id: string, resources: ContainerResources): Promise<ContainerFact> {
+    await this.#cri.call('UpdateContainerResources', { id, resources: resourcesOf(resources) });
+    return this.factOf(await this.get(id));
+  }
+
+  async remove(id: string): Promise<void> {
+    const container = await nullIfGone(this.get(id));
+    if (container === null) return;
+    await nullIfGone(this.#cri.call('RemoveContainer', { id }));
+    await rm(dirname(container.logPath), { recursive: true, force: true });
+  }
+
+  async factOf(container: Container): Promise<ContainerFact> {
+    const { id, labels, exitCode } = container;
+    // A container in an unknown state may still run, so it must not be replaced before it has been stopped.
+    const state = container.state === containerState.exited ? 'exited'
+      : container.state === containerState.created ? 'created' : 'running';
+    const cgroup = container.resources?.linux;
+    return {
+      id, state, exitCode, pod: podOf(labels), sandbox: labels[label.sandbox] ?? '', name: labels[label.container] ?? '',
+      attempt: Number(labels[label.attempt]), image: labels[label.image] ?? '', imageId: labels[label.imageId] ?? '',
+      oomKilled: container.reason === 'OOMKilled',
+      startedAtMs: Math.floor(container.startedAtNs / 1e6),
+      finishedAtMs: Math.floor(container.finishedAtNs / 1e6),
+      message: state === 'exited' ? await this.#terminationMessage(container) : '',
+      ...cgroup && {
+        resources: {
+          cpuRequestMilli: milliOfShares(cgroup.cpuShares),
+          cpuLimitMilli: milliOfQuota(cgroup.cpuQuotaUs),
+          memoryLimitBytes: cgroup.memoryBytes,
+        },
+      },
+    };
+  }
+
+  async #terminationMessage(container: Container): Promise<string> {
+    const message = container.message || firstBytes(join(dirname(container.logPath), messageFile));
+    if (message !== '' || container.exitCode === 0 || container.labels[label.messageFromLog] === undefined) return message;
+    return (await this.#logs.lastLines(container, logLinesMax)).subarray(-logBytesMax).toString().trimEnd();
+  }
+
+  async #idsWith(labels: Labels): Promise<string[]> {
+    return (await this.#cri.call('ListContainers', { filter: { labels } })).containers.map(({ id }) => id);
+  }
+}
+
+function specLabels({ pod, name, image, stdin, stdinOnce, pidsLimit, terminationMessagePolicy }: ContainerSpec): Labels {
+  return {
+    ...kubernetesLabels(pod),
+    'io.kubernetes.container.name': name,
+    [label.image]: image,
+    ...stdin && { [label.stdin]: stdinOnce ? 'once' : 'open' },
+    ...pidsLimit !== undefined && { [label.pidsLimit]: String(pidsLimit) },
+    ...terminationMessagePolicy === 'FallbackToLogsOnError' && { [label.messageFromLog]: 'true' },
+  };
+}
+
+function withMessageFile(spec: ContainerSpec, dir: string): ContainerSpec {
+  if (!spec.terminationMessagePath) return spec;
+  const source = join(dir, messageFile);
+  writeFileSync(source, '');
+  // The container may run as any user.
+  chmodSync(source, 0o666);
+  return { ...spec, mounts: [...spec.mounts ?? [], { source, target: spec.terminationMessagePath, readOnly: false }] };
+}

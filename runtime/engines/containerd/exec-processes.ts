@@ -1,0 +1,85 @@
+// Finds the process of each exec, so that it can be killed when its client or the peer goes away.
+//
+// CRI can neither name nor stop that process. containerd announces its pid in an event, but without saying whose exec
+// it is, so the execs of one container start one after another.
+
+import { containerdLimits } from '../../../cluster/limits/containerd.ts';
+import { isInside } from '../docker/flows.ts';
+import { createGuard } from '../../streams/flows/guard.ts';
+import type { TaskEvent } from './client.ts';
+
+export interface ExecProcess {
+  /** From containerd's event. It stays pending if that is missed. */
+  readonly exitCode: Promise<number>;
+  /** It ended by itself. */
+  exited(): void;
+  /** It never started, or its connection broke. */
+  failed(): void;
+  /** Waits for it to start first. */
+  kill(): Promise<void>;
+}
+
+export class ExecProcesses {
+  readonly #guard = createGuard();
+  /** By container: settles once the last exec in line has started. */
+  readonly #lines = new Map<string, Promise<unknown>>();
+  readonly #starting = new Map<string, (event: TaskEvent) => void>();
+  /** By the id of the exec. */
+  readonly #running = new Map<string, (exitCode: number) => void>();
+
+  /** Resolves when it is the caller's turn to start an exec in the container. */
+  async next(container: string): Promise<ExecProcess> {
+    const announced = Promise.withResolvers<number | null>();
+    const previous = this.#lines.get(container);
+    let timer: NodeJS.Timeout | undefined = undefined;
+    const started = announced.promise.then((pid) => {
+      clearTimeout(timer);
+      this.#starting.delete(container);
+      if (this.#lines.get(container) === started) this.#lines.delete(container);
+      // The pid may have exited already, or belong to a virtual machine.
+      if (pid === null || !isInside(pid, container)) return null;
+      this.#guard.add(pid);
+      return pid;
+    });
+    this.#lines.set(container, started);
+    await previous;
+    const exit = Promise.withResolvers<number>();
+    let id = '';
+    this.#starting.set(container, ({ process, pid }) => {
+      id = process;
+      this.#running.set(id, exit.resolve);
+      announced.resolve(pid);
+    });
+    timer = setTimeout(announced.resolve, containerdLimits.execStartMs, null);
+
+    const release = (kills: boolean): Promise<void> => started.then((pid) => {
+      this.#running.delete(id);
+      if (pid === null) return;
+      if (kills && isInside(pid, container)) this.#guard.kill(pid);
+      else this.#guard.remove(pid);
+    });
+    return {
+      exitCode: exit.promise,
+      exited: () => void release(false),
+      kill: () => release(true),
+      failed() {
+        announced.resolve(null);
+        void release(true);
+      },
+    };
+  }
+
+  announceStart(event: TaskEvent): void {
+    this.#starting.get(event.container)?.(event);
+  }
+
+  announceExit(id: string, exitCode: number): void {
+    this.#running.get(id)?.(exitCode);
+  }
+
+  /** Kills all processes, including those that are just starting. */
+  async close(): Promise<void> {
+    await Promise.all(this.#lines.values());
+    this.#guard.close();
+  }
+}

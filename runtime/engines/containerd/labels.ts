@@ -1,0 +1,19 @@
+// The labels of sandboxes and containers. They hold all that a restarted peer needs to adopt them.
+
+import type { PodIdentity } from '../../../cluster/ports.ts';
+import { label as dockerLabel } from '../shared/facts.ts';
+import type { Labels } from '../shared/facts.ts';
+
+export const label = {
+  ...dockerLabel,
+  hostname: 'dev.shoal.hostname',
+  cgroupParent: 'dev.shoal.cgroup-parent',
+  imageId: 'dev.shoal.image-id',
+  pidsLimit: 'dev.shoal.pids-limit',
+  stdin: 'dev.shoal.stdin',
+} as const;
+
+/** For crictl and monitoring agents. */
+export function kubernetesLabels({ name, namespace, uid }: PodIdentity): Labels {
+  return { 'io.kubernetes.pod.name': name, 'io.kubernetes.pod.namespace': namespace, 'io.kubernetes.pod.uid': uid };
+}

@@ -1,0 +1,157 @@
+// Creates, finds and removes one peer's pod sandboxes.
+
+import { rm } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
+import { messageOf, podLabels, podOf } from '../shared/facts.ts';
+import type { Labels } from '../shared/facts.ts';
+import { sandboxImage } from '../images/archive.ts';
+import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
+import { cgroupParents } from './cgroups.ts';
+import { CriError, nullIfGone } from './client.ts';
+import type { CriClient } from './client.ts';
+import { ensureCni, withLink } from './cni.ts';
+import { readDaemonConfig } from './daemon-config.ts';
+import { loadBuiltin } from './images.ts';
+import { kubernetesLabels, label } from './labels.ts';
+import { namespaceMode, profileType, sandboxReady } from './messages.ts';
+import type { Sandbox, SandboxConfig } from './messages.ts';
+
+export interface SandboxOptions {
+  /** The PeerId. Only sandboxes and containers labelled with it are seen. */
+  readonly owner: string;
+  readonly hostIP: string;
+  /** Holds the containers' logs and termination messages. */
+  readonly dir: string;
+  /** Without it, only pods on the host's network can start. */
+  readonly network: SandboxNetwork | null;
+}
+
+/** Lets any user bind low ports and ping, as Docker and containerd 2 do by default. */
+const networkSysctls = { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': '0 2147483647' };
+
+export class Sandboxes {
+  readonly #cri: CriClient;
+  readonly #options: SandboxOptions;
+  /** The addresses of sandboxes being created, which containerd doesn't list yet. */
+  readonly #reserved = new Set<string>();
+
+  constructor(cri: CriClient, options: SandboxOptions) {
+    this.#cri = cri;
+    this.#options = options;
+  }
+
+  async list(id?: string): Promise<Sandbox[]> {
+    const filter = { id, labels: { [label.owner]: this.#options.owner } };
+    return (await this.#cri.call('ListPodSandbox', { filter })).sandboxes;
+  }
+
+  async get(id: string): Promise<Sandbox> {
+    const [sandbox] = await this.list(id);
+    if (sandbox?.id !== id) throw new CriError('NOT_FOUND', `no such sandbox: ${id}`);
+    return sandbox;
+  }
+
+  async create(spec: SandboxSpec): Promise<SandboxFact> {
+    const { pod, attempt, hostNetwork, runtimeHandler = '' } = spec;
+    const { owner, network } = this.#options;
+    const [sandboxes, daemon] = await Promise.all([this.list(), readDaemonConfig(this.#cri)]);
+    const facts = sandboxes.map((sandbox) => this.factOf(sandbox));
+    const existing = facts.find((fact) => fact.pod.uid === pod.uid && fact.attempt === attempt);
+    if (existing !== undefined) return existing;
+    const driver = daemon.cgroupDrivers.get(runtimeHandler);
+    if (driver === undefined) {
+      throw new Error(`no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`);
+    }
+    const labels = {
+      ...podLabels(owner, 'sandbox', pod, attempt), ...kubernetesLabels(pod), [label.cgroupParent]: cgroupParents[driver],
+    };
+    if (hostNetwork) {
+      await network?.settled();
+      return this.#run(spec, labels);
+    }
+
+    const inUse = sandboxes.filter(({ state }) => state === sandboxReady).flatMap((sandbox) => leaseOf(sandbox) ?? []);
+    const ip = await network?.allocate(pod.uid, inUse);
+    if (!network || !ip) throw new Error('containerd needs the pod network, which is not set up; see the peer\'s log');
+    if (this.#reserved.has(ip)) throw new Error('no IP addresses available in this node\'s pod subnet');
+    this.#reserved.add(ip);
+    try {
+      const lease = { uid: pod.uid, ip };
+      const [bridge] = await Promise.all([network.prepare(lease), ensureCni(this.#cri, daemon)]);
+      const networkLabels = { [label.podIP]: ip, [label.hostname]: spec.hostname };
+      return await withLink(bridge, lease, () => this.#run(spec, { ...labels, ...networkLabels }));
+    } finally {
+      this.#reserved.delete(ip);
+    }
+  }
+
+  async stop(id: string): Promise<SandboxFact> {
+    await this.#cri.call('StopPodSandbox', { id });
+    return this.factOf(await this.get(id));
+  }
+
+  async remove(id: string): Promise<void> {
+    const sandbox = await nullIfGone(this.get(id));
+    if (sandbox === null) return;
+    await nullIfGone(this.#cri.call('RemovePodSandbox', { id }));
+    await rm(this.dirOf(sandbox.labels), { recursive: true, force: true });
+  }
+
+  /** Records a running sandbox's address. If the node has lost that address, stops the sandbox so that it is replaced. */
+  async adopt(sandbox: Sandbox): Promise<SandboxFact> {
+    const fact = this.factOf(sandbox);
+    const lease = fact.running ? leaseOf(sandbox) : null;
+    return lease !== null && this.#options.network?.adopt(lease) === false ? this.stop(sandbox.id) : fact;
+  }
+
+  factOf({ id, state, createdAtNs, labels }: Sandbox): SandboxFact {
+    const running = state === sandboxReady;
+    const podIP = labels[label.podIP];
+    return {
+      id, pod: podOf(labels), attempt: Number(labels[label.attempt]), running,
+      ip: podIP === undefined ? this.#options.hostIP : running ? podIP : '',
+      createdAtMs: Math.max(0, Math.floor(createdAtNs / 1e6)),
+    };
+  }
+
+  dirOf(labels: Labels): string {
+    return resolve(this.#options.dir, 'logs', encodeURIComponent(`${labels[label.podUid]}_${labels[label.attempt]}`));
+  }
+
+  /** CRI wants the sandbox's configuration again with each of its containers. */
+  configOf(labels: Labels, linux: SandboxConfig['linux']): SandboxConfig {
+    return {
+      metadata: { ...podOf(labels), attempt: Number(labels[label.attempt]) },
+      hostname: labels[label.hostname],
+      logDirectory: this.dirOf(labels),
+      labels,
+      linux: { cgroupParent: labels[label.cgroupParent], ...linux },
+    };
+  }
+
+  async #run(spec: SandboxSpec, labels: Labels): Promise<SandboxFact> {
+    const mode = (ofHost = false): number => (ofHost ? namespaceMode.node : namespaceMode.pod);
+    const config = this.configOf(labels, {
+      sysctls: { ...spec.hostNetwork ? {} : networkSysctls, ...spec.sysctls },
+      security: {
+        namespaces: { network: mode(spec.hostNetwork), pid: mode(spec.hostPID), ipc: mode(spec.hostIPC) },
+        seccomp: { type: spec.hidden ? profileType.unconfined : profileType.runtimeDefault },
+      },
+    });
+    // containerd 2 doesn't say which sandbox image it uses, so Shoal's own has to be there in any case.
+    const advice = await loadBuiltin(this.#cri, sandboxImage).then(
+      () => `to do without a registry, make ${sandboxImage.name} the sandbox image in containerd's config.toml`, messageOf);
+    try {
+      const { id } = await this.#cri.call('RunPodSandbox', { config, handler: spec.runtimeHandler });
+      return this.factOf(await this.get(id));
+    } catch (error) {
+      throw messageOf(error).includes('sandbox image') ? new Error(`${messageOf(error)}; ${advice}`) : error;
+    }
+  }
+}
+
+function leaseOf({ labels }: Sandbox): { uid: string; ip: string } | null {
+  const ip = labels[label.podIP];
+  return ip === undefined ? null : { uid: podOf(labels).uid, ip };
+}

@@ -1,0 +1,57 @@
+// Reads the CPU, memory, network and disk use of one peer's containers.
+
+import type { RuntimeUsage, UsageDetails } from '../../../cluster/usage.ts';
+import { interfacesOf } from '../../host/counters.ts';
+import { machineUsage } from '../../host/machine.ts';
+import type { RuntimeStorage } from '../../host/pressure.ts';
+import { logBytes } from '../shared/runtime-storage.ts';
+import { cgroupDetails } from './cgroups.ts';
+import type { CriClient } from './client.ts';
+import { label } from './labels.ts';
+import { sandboxReady } from './messages.ts';
+import type { Stats } from './messages.ts';
+
+export async function containerdUsage(cri: CriClient, owner: string, detailed = false): Promise<RuntimeUsage> {
+  const filter = { labels: { [label.owner]: owner } };
+  const containers = [];
+  for (const stats of (await cri.call('ListContainerStats', { filter })).stats) {
+    const { container, cpu, memory } = stats;
+    // Only running containers have counters.
+    if (!container || !cpu?.usedNs || !memory?.workingSet) continue;
+    containers.push({
+      id: container.id, cpuUs: Math.floor(cpu.usedNs.value / 1000), memoryBytes: memory.workingSet.value,
+      ...detailed && { details: await detailsOf(container, memory) },
+    });
+  }
+  const sandboxes = [];
+  for (const { id, state, labels } of detailed ? (await cri.call('ListPodSandbox', { filter })).sandboxes : []) {
+    if (state !== sandboxReady || labels[label.podIP] === undefined) continue;
+    const status = await cri.call('PodSandboxStatus', { id, verbose: true }).catch(() => null);
+    const { pid } = JSON.parse(status?.info['info'] ?? '{}') as { pid?: number };
+    if (pid) sandboxes.push({ id, interfaces: await interfacesOf(pid) });
+  }
+  return { machine: machineUsage(), containers, ...detailed && { sandboxes } };
+}
+
+async function detailsOf(
+  { id, labels }: NonNullable<Stats['container']>, memory: NonNullable<Stats['memory']>,
+): Promise<UsageDetails> {
+  return {
+    ...await cgroupDetails(labels[label.cgroupParent] ?? '', id),
+    memoryUsageBytes: memory.usage?.value,
+    memoryRssBytes: memory.rss?.value,
+    pageFaults: memory.pageFaults?.value,
+    majorPageFaults: memory.majorPageFaults?.value,
+  };
+}
+
+export function containerdStorage(cri: CriClient): RuntimeStorage {
+  return {
+    root: async () => (await cri.call('ImageFsInfo', {})).filesystems[0]?.mount?.path ?? null,
+    async usedBytes(id) {
+      const { container } = await cri.call('ContainerStatus', { id });
+      const { stats } = await cri.call('ListContainerStats', { filter: { id } });
+      return (stats[0]?.writableLayer?.usedBytes?.value ?? 0) + (container ? await logBytes(container.logPath) : 0);
+    },
+  };
+}

@@ -1,0 +1,121 @@
+// Chooses the container runtime: containerd on request, Docker where an engine answers, else the embedded one.
+
+import Dockerode from 'dockerode';
+import { withApiVersion } from './docker/api-version.ts';
+import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
+import type { RuntimeChoice } from './choice.ts';
+import { createDockerRuntime } from './docker.ts';
+import { builtinImages } from './images/archive.ts';
+import { createProcessRuntime } from './process.ts';
+import type { Traffic } from '../network/traffic.ts';
+import { installTiny } from './images/install.ts';
+import type { EngineFiles } from '../storage/volumes/node-storage.ts';
+import { selectEngine } from './docker/discovery.ts';
+import type { RuntimeStorage } from '../host/pressure.ts';
+import { dockerStorage, processStorage } from './shared/runtime-storage.ts';
+import { containerdPrefix, usesContainerd } from './choice.ts';
+import { label } from './shared/facts.ts';
+import { atLevel } from '../host/logging.ts';
+
+export interface ContainersOptions {
+  readonly choice: RuntimeChoice;
+  readonly endpoint?: string | undefined;
+  /** The engine that this peer's containers ran in last, as in `Settings.engine`. */
+  readonly engine: string | null;
+  /** The runtime's home. */
+  readonly dir: string;
+  /** Whose containers: the PeerId. */
+  readonly owner: string;
+  readonly hostIP: string;
+  readonly podNetwork?: Pick<Traffic, 'openBridge' | 'reachesPods'>;
+  readonly deliver: (event: ContainersEvent) => void;
+  readonly log: (line: string) => void;
+}
+
+export type Containers = ContainersPort & {
+  /** As in Node.status.nodeInfo: `docker://20.10.24`. */
+  readonly version: string;
+  /** Null: none is used. */
+  readonly engine: string | null;
+  readonly files?: EngineFiles;
+  readonly storage: RuntimeStorage;
+  close(): Promise<void>;
+};
+
+/**
+ * Rejects where an engine was asked for by name and has never answered. One that has, and does not now, is
+ * waited for: its containers may still run, and this node is not ready until it answers.
+ */
+export async function openContainers(options: ContainersOptions): Promise<Containers> {
+  const { choice, engine } = options;
+  const wantsContainerd = usesContainerd({ runtime: choice, engine });
+  const switches = engine !== null && wantsContainerd !== engine.startsWith(containerdPrefix);
+  const open = wantsContainerd ? openContainerd : openDockerOrProcesses;
+  const containers = await open({ ...options, engine: switches ? null : engine });
+  if (switches) await leaveEngine(options, wantsContainerd ? 'Docker' : 'containerd');
+  return containers;
+}
+
+async function openContainerd(options: ContainersOptions): Promise<Containers> {
+  const { endpoint: socket, owner, dir, hostIP, podNetwork, deliver, log } = options;
+  const { checkContainerd } = await import('./containerd/check.ts');
+  const { createContainerdRuntime } = await import('./containerd.ts');
+  const { version, problems } = await checkContainerd(socket);
+  const network = podNetwork?.openBridge(dir);
+  if (network === null) problems.push('containerd needs the pod network; run as root, with nftables and iproute2 installed');
+  // A peer that has run pods starts in any case, because the cluster may need its vote.
+  if (options.engine === null && problems.length > 0) throw new Error(problems.join('\n'));
+  for (const problem of problems) log(`warning: ${problem}`);
+  const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
+  if (version !== null) log(`containers run in containerd ${version}`);
+  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null });
+  return Object.assign(runtime, { version: engine, engine });
+}
+
+/** Without this, the node's pods would run twice, on the same addresses and volumes. */
+async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, name: 'Docker' | 'containerd'): Promise<void> {
+  let removed: number | null = null;
+  if (name === 'containerd') {
+    const { removeLeftovers } = await import('./containerd/leftovers.ts');
+    removed = await removeLeftovers(endpoint, (peer) => peer === owner);
+  } else if ('version' in await selectEngine(dir, true)) {
+    const docker = withApiVersion(new Dockerode());
+    const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
+    for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
+    removed = found.length;
+  }
+  if (removed === null) log(`warning: ${name} does not answer; if this node's pods still run there, remove them or reboot`);
+  else if (removed > 0) log(`the runtime has changed; removed this node's pods from ${name}`);
+}
+
+async function openDockerOrProcesses(options: ContainersOptions): Promise<Containers> {
+  const { choice, owner, dir, hostIP, deliver, log } = options;
+  const discovery = choice === 'process' ? { problem: '--runtime process' }
+    : await selectEngine(dir, options.engine !== null);
+  const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
+  const engine = found?.version ?? (choice === 'process' ? null : options.engine);
+  if (engine !== null) {
+    atLevel(log, found === null ? 'warn' : 'info')(found !== null ? `containers run in Docker ${engine}`
+      : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
+        + `it does (start Docker, or use --runtime process): ${problem}`);
+    const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
+    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
+    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode())), engine });
+  }
+  if (choice === 'docker') {
+    throw new Error(`no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process (${problem})`);
+  }
+  atLevel(log, 'warn')(`containers run as processes of this machine (no Docker engine is used: ${problem}); `
+    + 'they are not isolated from it');
+  if (process.env['SYSTEMD_EXEC_PID'] === String(process.pid)) {
+    log('under systemd, these pods outlive the peer only with KillMode=process, as in examples/shoal.service');
+  }
+  const tiny = installTiny(dir);
+  const builtins = tiny === null ? {} : Object.fromEntries(builtinImages.map(({ name, entrypoint,
+    command }) =>
+    [name, { path: tiny, args: entrypoint.slice(1), defaultArgs: command }]));
+  const runtime = createProcessRuntime({
+    dir, deliver, builtins, hostIP, log,
+  });
+  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir), engine: null });
+}

@@ -1,0 +1,283 @@
+// The containers port on Docker, through dockerode (Podman's socket speaks the same API).
+//
+// One sandbox container per pod holds the pod's network and IPC namespaces; the pod's containers join them.
+// What always holds: only what carries this peer's label is seen or touched; making what exists adopts it;
+// the engine's events are a hint that makes us look (inspect), never the truth themselves.
+
+import Dockerode from 'dockerode';
+import type {
+  ContainerResources, ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
+} from '../../cluster/ports.ts';
+import { sandboxImage } from './images/archive.ts';
+import { withApiVersion } from './docker/api-version.ts';
+import { engineFiles } from './docker/engine-files.ts';
+import {
+  containerName, failureOf, label, messageOf, podLabels, sandboxFact, statusOf,
+} from './shared/facts.ts';
+import { createDockerFlows } from './docker/flows.ts';
+import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
+import { dockerImages, imageId, load } from './docker/images.ts';
+import { openDockerLog } from './docker/logs.ts';
+import { ConfigProblem, confinement } from './shared/confinement.ts';
+import { openMessages } from './docker/messages.ts';
+import type { Messages } from './docker/messages.ts';
+import { bindMount } from './docker/mounts.ts';
+import { openFileLimits } from './docker/open-files.ts';
+import { inspectReach } from './docker/reach.ts';
+import type { EngineReach } from '../network/engine-reach.ts';
+import { observeSandbox, startSandbox } from './docker/sandbox.ts';
+import { dockerUsage } from './docker/usage.ts';
+import { watchEngine } from './docker/watch.ts';
+import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
+import type { EngineFiles } from '../storage/volumes/node-storage.ts';
+import { allowedScore } from '../host/oom-score.ts';
+import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/cgroup-values.ts';
+import { pullAndRecord, removableImages, removeImage } from './images/own-images.ts';
+import { openPulledImages } from './images/pulled-images.ts';
+import { createEnginePort } from './shared/engine-port.ts';
+import type { Done } from './shared/engine-port.ts';
+import type { OwnImages } from './images/own-images.ts';
+
+export interface DockerOptions {
+  /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
+  readonly socketPath?: string;
+  /** Whose containers: the PeerId. */
+  readonly owner: string;
+  /** The machine's own address, which pods on its network have. */
+  readonly hostIP: string;
+  /** Where the containers' termination messages are kept. */
+  readonly dir: string;
+  /** Without a pod network, sandboxes go on Docker's default bridge. */
+  readonly network?: SandboxNetwork | null;
+  /** False if this process can't connect to pod addresses, as with Docker Desktop. */
+  readonly reachesPods?: boolean;
+  readonly deliver: (event: ContainersEvent) => void;
+}
+
+export interface DockerRuntime extends ContainersPort { readonly files: EngineFiles; close(): Promise<void> }
+
+/** Does an engine answer, and which? Null where none does. */
+export async function probeDocker(
+  socketPath?: string,
+): Promise<{ version: string; architecture: string } | null> {
+  try {
+    const version = await engine(socketPath).version();
+    return { version: version.Version, architecture: version.Arch };
+  } catch {
+    return null;
+  }
+}
+
+/** Null where no engine answers. */
+export function probeReach(socketPath?: string): Promise<EngineReach | null> {
+  return inspectReach(withApiVersion(engine(socketPath)));
+}
+
+export function createDockerRuntime(options: DockerOptions): DockerRuntime {
+  const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
+  const { owner, hostIP, network = null } = options;
+  const machine: Machine = {
+    docker, owner, hostIP, messages, network, store: dockerImages(docker), pulled: openPulledImages(options.dir),
+  };
+  const watch = watchEngine(machine, options.deliver);
+  let closed = false;
+  const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
+  const { closeStreams, ...port } = createEnginePort({
+    deliver, asFailure,
+    perform: (call) => perform(machine, call),
+    openLog: (id, ...reader) => openDockerLog(docker.getContainer(id), ...reader),
+    flows: createDockerFlows(docker, deliver, options.reachesPods),
+  });
+  return {
+    ...port,
+    name: 'docker',
+    files: engineFiles(docker, options.owner),
+    async close() {
+      closed = true;
+      closeStreams();
+      await watch.close();
+    },
+  };
+}
+
+function engine(socketPath?: string): Dockerode {
+  return socketPath === undefined ? new Dockerode() : new Dockerode({ socketPath });
+}
+
+/** The engine, whose containers are meant, where they run, and where their last words are. */
+interface Machine extends OwnImages {
+  readonly docker: Dockerode;
+  readonly owner: string;
+  readonly hostIP: string;
+  readonly messages: Messages;
+  readonly network: SandboxNetwork | null;
+}
+
+async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
+  const { docker } = machine;
+  switch (call.call) {
+    case 'pull': return { value: await pullAndRecord(machine, call.image, call.credentials) };
+    case 'image': return { value: await imageId(docker, call.image) };
+    case 'create-sandbox': return createSandbox(machine, call.sandbox);
+    case 'create-container': return createContainer(machine, call.container);
+    case 'start-container': return start(machine, call.id);
+    case 'stop-container': return stop(docker, call.id, call.graceMs);
+    case 'remove-container': return remove(machine, call.id);
+    case 'stop-sandbox': return stopSandbox(machine, call.id);
+    case 'remove-sandbox': return removeSandbox(machine, call.id);
+    case 'list': return list(machine);
+    case 'usage': return { value: '', usage: await dockerUsage(docker, machine.owner, call.detailed) };
+    case 'update-container': return update(machine, call.id, call.resources);
+    case 'list-images': return { value: '', images: await removableImages(machine) };
+    case 'remove-image': return removeImage(machine, call.id).then(() => ({ value: call.id }));
+  }
+}
+
+// ── sandboxes and containers ─────────────────────────────────────────────────────────────────────────────
+
+async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done> {
+  await load(machine.docker, sandboxImage);
+  const sandbox = await startSandbox(machine, spec);
+  return { value: sandbox.id, sandbox };
+}
+
+async function createContainer({ docker, owner, messages, pulled }: Machine, spec: ContainerSpec): Promise<Done> {
+  const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
+  const mount = messages.mount(name, spec);
+  const { user, ...confined } = await confinement(docker, spec);
+  const sandbox = spec.usesSandboxHandler ? await docker.getContainer(spec.sandbox).inspect() : null;
+  pulled.used(spec.image);
+  const container = await createOrAdopt(docker, {
+    name,
+    Image: spec.image,
+    ...spec.command.length > 0 ? { Entrypoint: [...spec.command] } : {},
+    ...spec.args.length > 0 ? { Cmd: [...spec.args] } : spec.command.length > 0 ? { Cmd: [] } : {},
+    ...spec.workingDir === '' ? {} : { WorkingDir: spec.workingDir },
+    ...user === '' ? {} : { User: user },
+    Env: spec.env.map(({ name, value }) => `${name}=${value}`),
+    Healthcheck: { Test: ['NONE'] },
+    OpenStdin: spec.stdin, StdinOnce: spec.stdin && spec.stdinOnce === true, Tty: spec.tty,
+    Labels: {
+      ...podLabels(owner, 'container', spec.pod, spec.attempt),
+      [label.container]: spec.name, [label.sandbox]: spec.sandbox, [label.image]: spec.image,
+      ...spec.terminationMessagePolicy === 'FallbackToLogsOnError' ? { [label.messageFromLog]: 'true' } : {},
+    },
+    HostConfig: {
+      NetworkMode: shared, IpcMode: spec.hostIPC === true ? 'host' : shared,
+      ...spec.hostPID === true ? { PidMode: 'host' } : {},
+      ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
+      ...confined,
+      Mounts: [...(spec.mounts ?? []).map(bindMount), ...mount === null ? [] : [mount]],
+      Ulimits: openFileLimits(),
+      OomScoreAdj: allowedScore(spec.oomScoreAdj),
+      Runtime: sandbox?.HostConfig.Runtime, PidsLimit: spec.pidsLimit,
+      ...limitsOf(spec),
+      LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },
+    },
+  });
+  return { value: container.id };
+}
+
+function limitsOf(resources: ContainerResources): Dockerode.HostConfig {
+  const { cpuRequestMilli, cpuLimitMilli: cpu, memoryLimitBytes: memory } = resources;
+  return {
+    CpuShares: cpuShares(cpuRequestMilli),
+    ...cpu > 0 ? { CpuPeriod: cpuPeriodUs, CpuQuota: cpuQuotaUs(cpu) } : {},
+    // No swap on top of it, as in Kubernetes.
+    ...memory > 0 ? { Memory: memory, MemorySwap: memory } : {},
+  };
+}
+
+async function update({ docker, messages }: Machine, id: string, resources: ContainerResources): Promise<Done> {
+  const container = docker.getContainer(id);
+  await container.update(limitsOf(resources));
+  return { value: id, container: await messages.factOf(await container.inspect()) };
+}
+
+async function start({ docker, messages }: Machine, id: string): Promise<Done> {
+  const container = docker.getContainer(id);
+  await startIfStopped(container);
+  return { value: id, container: await messages.factOf(await container.inspect()) };
+}
+
+async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Done> {
+  const container = docker.getContainer(id);
+  await ignoring([304, 404], container.stop({ t: Math.ceil(graceMs / 1000) }));
+  return { value: id };
+}
+
+async function remove(machine: Machine, id: string): Promise<Done> {
+  const name = await nameOf(machine.docker, id);
+  if (name !== null) await erase(machine, id, name);
+  return { value: id };
+}
+
+/** Null where it is gone. */
+async function nameOf(docker: Dockerode, id: string): Promise<string | null> {
+  try {
+    return (await docker.getContainer(id).inspect()).Name;
+  } catch (error) {
+    if (statusOf(error) === 404) return null;
+    throw error;
+  }
+}
+
+/** 404: gone already; 409: its removal is under way. */
+async function erase({ docker, messages }: Machine, id: string, name: string): Promise<void> {
+  await ignoring([404, 409], docker.getContainer(id).remove({ force: true, v: true }));
+  messages.drop(name);
+}
+
+async function stopSandbox({ docker, hostIP }: Machine, id: string): Promise<Done> {
+  await stop(docker, id, 0);
+  return { value: id, sandbox: sandboxFact(await docker.getContainer(id).inspect(), hostIP) };
+}
+
+async function removeSandbox(machine: Machine, id: string): Promise<Done> {
+  const { docker, owner } = machine;
+  const inside = await docker.listContainers({
+    all: true, filters: { label: [`${label.owner}=${owner}`, `${label.sandbox}=${id}`] },
+  });
+  for (const { Id, Names: [name = ''] } of inside) await erase(machine, Id, name);
+  return remove(machine, id);
+}
+
+async function list(machine: Machine): Promise<Done> {
+  const { docker, owner, messages } = machine;
+  const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
+  const sandboxes = [], containers = [];
+  for (const { Id: id } of found) {
+    const info = await docker.getContainer(id).inspect().catch((error: unknown) => {
+      if (statusOf(error) === 404) return null;
+      throw error;
+    });
+    if (info === null) continue;
+    if (info.Config.Labels[label.kind] === 'sandbox') sandboxes.push(await observeSandbox(machine, info));
+    else containers.push(await messages.factOf(info));
+  }
+  return { value: '', list: { sandboxes, containers } };
+}
+
+// ── failures ─────────────────────────────────────────────────────────────────────────────────────────────
+
+function asFailure(error: unknown, call: RuntimeCall): RuntimeFailure {
+  switch (call.call) {
+    case 'pull': return pullFailure(error, call.image);
+    case 'create-sandbox': return failureOf(error, 'CreatePodSandboxError');
+    case 'create-container': return failureOf(error,
+      error instanceof ConfigProblem ? 'CreateContainerConfigError' : 'CreateContainerError');
+    // A program that is not in the image is a 404 too.
+    case 'start-container':
+      return failureOf(error, /no such container/i.test(messageOf(error)) ? 'NotFound' : 'RunContainerError');
+    default: return failureOf(error, statusOf(error) === 404 ? 'NotFound' : 'RuntimeUnavailable');
+  }
+}
+
+function pullFailure(error: unknown, image: string): RuntimeFailure {
+  const message = messageOf(error);
+  if (/invalid reference format|repository name must be/.test(message)) {
+    const text = `Failed to apply default image tag "${image}": couldn't parse image name: ${message}`;
+    return { reason: 'InvalidImageName', message: text, retry: false };
+  }
+  return failureOf(error, 'ErrImagePull');
+}

@@ -1,0 +1,41 @@
+// Pins the Engine API version. A call without one gets the engine's newest, which can change with any upgrade.
+
+import type Dockerode from 'dockerode';
+import { messageOf, statusOf } from '../shared/facts.ts';
+
+/** API 1.44, of Docker 25, is the oldest that Docker 29 accepts. */
+const preferredMinor = 44;
+
+interface Request { readonly path: string; readonly method: string; readonly statusCodes: object }
+type Callback = (error: unknown, result?: unknown) => void;
+type Versions = Partial<Pick<Dockerode.DockerVersion, 'ApiVersion' | 'MinAPIVersion'>>;
+
+/** Makes the client negotiate a version before its first call, and again after the engine was replaced. */
+export function withApiVersion(docker: Dockerode): Dockerode {
+  const modem = docker.modem as { dial(request: Request, done: Callback): void };
+  const dial = modem.dial.bind(modem);
+  let prefix: Promise<string> | null = null;
+
+  const negotiate = (): Promise<string> => new Promise((resolve, reject) => {
+    dial({ path: '/version', method: 'GET', statusCodes: { 200: true } },
+      (error, versions) => (error ? reject(error) : resolve(`/v1.${chooseMinor(versions ?? {})}`)));
+  });
+
+  modem.dial = (request, done) => {
+    const finish: Callback = (error, result) => {
+      if (error && (statusOf(error) === 0 || /client version .* is too/.test(messageOf(error)))) prefix = null;
+      done(error, result);
+    };
+    prefix ??= negotiate();
+    prefix.then((version) => dial({ ...request, path: version + request.path }, finish)).catch((error: unknown) => {
+      prefix = null;
+      done(error);
+    });
+  };
+  return docker;
+}
+
+function chooseMinor({ ApiVersion, MinAPIVersion }: Versions): number {
+  const minor = (version = ''): number => Number(version.split('.')[1]);
+  return Math.max(minor(MinAPIVersion) || 0, Math.min(minor(ApiVersion) || preferredMinor, preferredMinor));
+}

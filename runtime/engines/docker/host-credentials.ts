@@ -1,0 +1,97 @@
+// The credentials that `docker login` stored for the peer's user, in config.json or with a credential helper.
+
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import { credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
+import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
+import { messageOf, statusOf } from '../shared/facts.ts';
+
+export interface HostCredentials {
+  readonly credentials: readonly RegistryCredential[];
+  /** Reported only if the pull fails, because a public image needs no credentials. They never quote a secret. */
+  readonly problems: readonly string[];
+}
+
+/** Tries the pod's credentials, then the host's, then none. If all fail, the error's cause is the first failure. */
+export async function pullWithCredentials<Result>(
+  image: string, ofPod: readonly RegistryCredential[], pullAs: (credential: RegistryCredential | null) => Promise<Result>,
+): Promise<Result> {
+  const errors: unknown[] = [];
+  async function* candidates(): AsyncGenerator<RegistryCredential | null> {
+    yield* ofPod;
+    const host = await hostCredentials(image);
+    yield* [...host.credentials, null];
+    errors.push(...host.problems);
+  }
+  for await (const credential of candidates()) {
+    try {
+      return await pullAs(credential);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  const [cause] = errors;
+  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), { statusCode: statusOf(cause) });
+}
+
+/** Reads the configuration on every call, so that a login takes effect without a restart. */
+export async function hostCredentials(image: string): Promise<HostCredentials> {
+  let credentials: RegistryCredential[] = [];
+  try {
+    const config = await readConfig();
+    credentials = credentialsFor(image, at(config, 'auths'), decodeBase64Text).slice(0, volumeLimits.pullCredentialsMax);
+    const server = serverAddress(image);
+    const helper = fieldsOf(at(config, 'credHelpers'))[server] ?? at(config, 'credsStore');
+    if (typeof helper === 'string' && helper !== '') credentials.unshift(...await askHelper(helper, server));
+    return { credentials, problems: [] };
+  } catch (error) {
+    return { credentials, problems: [`can't read the node's registry credentials: ${(error as Error).message}`] };
+  }
+}
+
+/** The name under which Docker stores the credentials of the image's registry. */
+export function serverAddress(image: string): string {
+  const registry = registryOf(image);
+  return registry === dockerHub ? 'https://index.docker.io/v1/' : registry;
+}
+
+async function readConfig(): Promise<unknown> {
+  const path = join(process.env['DOCKER_CONFIG'] || join(homedir(), '.docker'), 'config.json');
+  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return '';
+    throw error;
+  });
+  return parseSecretJson(text, path);
+}
+
+async function askHelper(helper: string, server: string): Promise<RegistryCredential[]> {
+  const program = `docker-credential-${helper}`;
+  const output = await new Promise<string>((resolve, reject) => {
+    const options = { timeout: volumeLimits.credentialHelperTimeoutMs, killSignal: 'SIGKILL' } as const;
+    const child = execFile(program, ['get'], options, (error, stdout) => {
+      if (error === null) resolve(stdout);
+      else if (stdout.includes('credentials not found')) resolve('');
+      else reject(new Error(`${program} ${error.killed ? 'timed out' : `failed (${error.code})`}`));
+    });
+    child.stdin?.on('error', () => {}).end(server);
+  });
+  const answer = parseSecretJson(output, `the output of ${program}`);
+  const username = textAt(answer, 'Username');
+  const secret = textAt(answer, 'Secret');
+  if (secret === '') return [];
+  return [username === '<token>' ? { username: '', password: '', identityToken: secret } : { username, password: secret }];
+}
+
+/** The parser's own error would quote the text. */
+function parseSecretJson(text: string, what: string): unknown {
+  try {
+    return JSON.parse(text.trim() || '{}');
+  } catch {
+    throw new Error(`${what} is not valid JSON in UTF-8`);
+  }
+}

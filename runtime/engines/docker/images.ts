@@ -1,0 +1,94 @@
+// Pulls images from registries, and loads the ones that Shoal brings along.
+
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
+import type Dockerode from 'dockerode';
+import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
+import { builtinImages, imageArchive } from '../images/archive.ts';
+import type { BuiltinImage } from '../images/archive.ts';
+import { statusOf } from '../shared/facts.ts';
+import { pullWithCredentials, serverAddress } from './host-credentials.ts';
+import { ignoring } from './idempotent.ts';
+import type { ImageStore } from '../images/own-images.ts';
+
+export function dockerImages(docker: Dockerode): ImageStore {
+  return {
+    pull: (name, credentials) => pull(docker, name, credentials),
+    list: async () => (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) =>
+      ({ id: Id, tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'), sizeBytes: Size })),
+    inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),
+    async remove({ id, tags }) {
+      // Without `force`, the engine refuses to remove an image that has several tags by its ID.
+      for (const reference of [...tags.slice(1), id]) {
+        await ignoring([404], docker.getImage(reference).remove({ noprune: true }));
+      }
+    },
+  };
+}
+
+/** Empty if the engine doesn't have the image. */
+export const imageId = async (docker: Dockerode, image: string): Promise<string> =>
+  (await inspect(docker, image))?.Id ?? '';
+
+/** Returns the image's id. */
+export async function pull(docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = []): Promise<string> {
+  const builtin = builtinImages.find(({ name }) => name === image);
+  if (builtin !== undefined) return load(docker, builtin);
+  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential));
+  return arrivedImageId(docker, image);
+}
+
+/** Asked once, because the engine runs several programs to state its version. */
+const architectures = new WeakMap<Dockerode, string>();
+
+export async function load(docker: Dockerode, image: BuiltinImage): Promise<string> {
+  const arch = architectures.get(docker) ?? (await docker.version()).Arch;
+  architectures.set(docker, arch);
+  const { archive, layer } = await imageArchive(image, arch);
+  const found = await inspect(docker, image.name);
+  // Compare contents, because an image's id depends on the engine's image store.
+  const contents = [found?.RootFS.Layers, found?.Config.Entrypoint, found?.Config.Cmd];
+  if (found !== null && isDeepStrictEqual(contents, [[layer], image.entrypoint, image.command])) return found.Id;
+  await followProgress(await docker.loadImage(Readable.from([archive])) as Readable);
+  return arrivedImageId(docker, image.name);
+}
+
+async function pullAs(docker: Dockerode, image: string, credential: RegistryCredential | null): Promise<void> {
+  // Without a tag, Docker would pull every tag there is.
+  const reference = /[:@][^/]+$/.test(image) ? image : `${image}:latest`;
+  const authconfig = credential && {
+    username: credential.username, password: credential.password, identitytoken: credential.identityToken,
+    serveraddress: serverAddress(image),
+  };
+  await followProgress(await docker.pull(reference, authconfig === null ? {} : { authconfig }) as Readable);
+}
+
+/** The engine answers 200 as soon as it starts, and reports a later failure as a line of the body. */
+async function followProgress(progress: Readable): Promise<void> {
+  try {
+    for await (const line of createInterface({ input: progress, crlfDelay: Infinity })) {
+      if (!line.startsWith('{')) continue;
+      const { error, errorDetail } = JSON.parse(line) as { error?: string; errorDetail?: { message?: string } };
+      const message = errorDetail?.message || error;
+      if (message) throw Object.assign(new Error(message), { statusCode: 500 });
+    }
+  } finally {
+    progress.destroy();
+  }
+}
+
+async function arrivedImageId(docker: Dockerode, image: string): Promise<string> {
+  const id = await imageId(docker, image);
+  if (id === '') throw new Error(`Docker reported no error, but does not have image "${image}"`);
+  return id;
+}
+
+async function inspect(docker: Dockerode, image: string): Promise<Dockerode.ImageInspectInfo | null> {
+  try {
+    return await docker.getImage(image).inspect();
+  } catch (error) {
+    if (statusOf(error) === 404) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,110 @@
+// A pod's sandbox: the container that holds its network and IPC namespaces.
+//
+// On the pod network, Docker gives the sandbox no network and Shoal adds the interface, so that Docker's firewall
+// rules for its own bridges don't apply. Without a pod network, the sandbox goes on Docker's default bridge.
+
+import type Dockerode from 'dockerode';
+import { readFileSync } from 'node:fs';
+import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
+import { sandboxImage } from '../images/archive.ts';
+import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
+import { containerName, label, podLabels, sandboxFact } from '../shared/facts.ts';
+import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
+import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
+
+export interface SandboxHost {
+  readonly docker: Dockerode;
+  readonly owner: string;
+  readonly hostIP: string;
+  readonly network?: SandboxNetwork | null;
+}
+
+/** The sandbox image must be loaded already. */
+export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promise<SandboxFact> {
+  const name = containerName('POD', spec.pod, spec.attempt);
+  if (spec.runtimeHandler !== undefined) await requireRuntime(host.docker, spec.runtimeHandler);
+  if (spec.hostNetwork) await host.network?.settled();
+  const ip = spec.hostNetwork ? null : await podAddress(host, name, spec.pod.uid);
+  const mode = spec.hostNetwork ? 'host' : ip === null ? 'bridge' : 'none';
+  const bindings = mode === 'bridge' ? portBindings(spec) : {};
+  const container = await createOrAdopt(host.docker, {
+    name,
+    Image: sandboxImage.name,
+    ...spec.hostNetwork ? {} : { Hostname: spec.hostname },
+    Labels: {
+      ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
+    },
+    // NetworkDisabled would start faster, but Docker then reports no usage for the pod's containers.
+    ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
+    HostConfig: {
+      OomScoreAdj: allowedScore(sandboxScore),
+      NetworkMode: mode, IpcMode: 'shareable',
+      PortBindings: bindings,
+      Runtime: spec.runtimeHandler,
+      SecurityOpt: spec.hidden ? ['seccomp=unconfined'] : [],
+      Sysctls: { ...spec.sysctls },
+    },
+  });
+  await startIfStopped(container);
+  const info = await container.inspect();
+  await attach(host, info);
+  return sandboxFact(info, host.hostIP);
+}
+
+/** Reports a sandbox as running only once it is connected, even if the peer died between starting and connecting it. */
+export async function observeSandbox(host: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<SandboxFact> {
+  const fact = sandboxFact(info, host.hostIP);
+  return attach(host, info).then(() => fact, () => ({ ...fact, ip: '', running: false }));
+}
+
+async function requireRuntime(docker: Dockerode, handler: string): Promise<void> {
+  const known = Object.keys((await docker.info() as { Runtimes?: object }).Runtimes ?? {});
+  if (known.includes(handler)) return;
+  throw new Error(`no runtime for "${handler}" is configured; add it to "runtimes" in Docker's daemon.json `
+    + `(this engine has ${known.join(', ')})`);
+}
+
+async function podAddress({ docker, owner, network }: SandboxHost, name: string, uid: string): Promise<string | null> {
+  if (!network) return null;
+  const filters = { label: [`${label.owner}=${owner}`, label.podIP] };
+  const sandboxes = await docker.listContainers({ all: true, filters });
+  const existing = sandboxes.find(({ Names }) => Names.includes(`/${name}`))?.Labels[label.podIP];
+  const inUse = sandboxes.filter(({ State }) => State !== 'exited' && State !== 'dead')
+    .map(({ Labels }) => ({ uid: Labels[label.podUid] ?? '', ip: Labels[label.podIP] ?? '' }));
+  return existing ?? network.allocate(uid, inUse);
+}
+
+/** Stops a sandbox that can't be connected, so that the kubelet replaces it. */
+async function attach({ docker, network }: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<void> {
+  const { Id: id, State: { Pid: pid, Running: running }, Config: { Labels: labels } } = info;
+  const ip = labels[label.podIP];
+  if (!network || ip === undefined || !running) return;
+  try {
+    if (!isSandboxProcess(pid, id)) {
+      throw new Error(`the sandbox's process ${pid} has exited or is not visible; run Shoal in Docker's PID namespace`);
+    }
+    await network.attach({ id, pid, ip, uid: labels[label.podUid] ?? '' });
+  } catch (error) {
+    await ignoring([304, 404], docker.getContainer(id).stop({ t: 0 }));
+    throw error;
+  }
+}
+
+export function isSandboxProcess(pid: number, id: string): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(id);
+  } catch {
+    return false;
+  }
+}
+
+/** A container port can have several host ports. */
+function portBindings({ ports }: SandboxSpec): Record<string, Dockerode.PortBinding[]> {
+  const bindings: Record<string, Dockerode.PortBinding[]> = {};
+  for (const { containerPort, protocol, hostIP, hostPort } of ports) {
+    if (hostPort === 0) continue;
+    const list = bindings[`${containerPort}/${protocol.toLowerCase()}`] ??= [];
+    list.push({ HostIp: hostIP, HostPort: String(hostPort) });
+  }
+  return bindings;
+}

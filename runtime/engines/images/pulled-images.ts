@@ -1,0 +1,67 @@
+// The record of the images that this peer pulled. The runtime's other images belong to the host's owner.
+// Losing an entry is safe: its image is then never removed.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { replaceFile } from '../../host/replace-file.ts';
+
+export interface PulledImage {
+  readonly id: string;
+  /** The references by which pods asked for it. */
+  readonly names: readonly string[];
+  /** The tags that the pulls added, as the runtime spells them. */
+  readonly tags: readonly string[];
+  readonly usedAtMs: number;
+}
+
+export interface PulledImages {
+  all(): PulledImage[];
+  get(id: string): PulledImage | undefined;
+  add(id: string, name: string, tags: readonly string[]): void;
+  /** A container is created from the image of this name. The time is saved with the next change. */
+  used(name: string): void;
+  forget(id: string): void;
+}
+
+export function openPulledImages(dir: string): PulledImages {
+  const path = join(dir, 'pulled-images.json');
+  const images = new Map(load(path).map((image) => [image.id, image]));
+
+  function save(): void {
+    try {
+      replaceFile(path, JSON.stringify([...images.values()]));
+    } catch (error) {
+      // Images are removed just when the disk is full. The next change saves this one too.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+    }
+  }
+
+  return {
+    all: () => [...images.values()],
+    get: (id) => images.get(id),
+    add(id, name, tags) {
+      const known = images.get(id);
+      images.set(id, { id, names: union(known?.names, [name]), tags: union(known?.tags, tags), usedAtMs: Date.now() });
+      save();
+    },
+    used(name) {
+      const image = [...images.values()].findLast(({ names }) => names.includes(name));
+      if (image !== undefined) images.set(image.id, { ...image, usedAtMs: Date.now() });
+    },
+    forget(id) {
+      if (images.delete(id)) save();
+    },
+  };
+}
+
+const union = (known: readonly string[] | undefined, added: readonly string[]): string[] =>
+  [...new Set([...known ?? [], ...added])];
+
+function load(path: string): PulledImage[] {
+  try {
+    const stored = JSON.parse(readFileSync(path, 'utf8')) as PulledImage[];
+    return stored.filter(({ names, tags }) => Array.isArray(names) && Array.isArray(tags));
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,65 @@
+// The part of the containers port that Docker and containerd share: it turns promises and streams into events.
+
+import type { ContainersEvent, ContainersPort, LogOptions, RuntimeCall, RuntimeFailure } from '../../../cluster/ports.ts';
+import type { FlowTable } from '../../streams/flows/table.ts';
+import { createStartQueue } from './start-queue.ts';
+
+export type Done = Omit<Extract<ContainersEvent, { type: 'runtime-done' }>, 'type' | 'op'>;
+
+export interface OpenLog {
+  credit(bytes: number): void;
+  /** Call before removing a container or a sandbox. If this log would go with it, waits briefly for the reader. */
+  drain(id: string): Promise<void>;
+  close(): void;
+}
+
+export interface Engine {
+  readonly flows: FlowTable;
+  deliver(event: ContainersEvent): void;
+  perform(call: RuntimeCall): Promise<Done>;
+  asFailure(error: unknown, call: RuntimeCall): RuntimeFailure;
+  openLog(
+    container: string, options: LogOptions, credit: number,
+    chunk: (data: Uint8Array) => void, ended: (error: string | null) => void,
+  ): OpenLog;
+}
+
+export function createEnginePort(engine: Engine): Omit<ContainersPort, 'name'> & { closeStreams(): void } {
+  const { flows, deliver } = engine;
+  const logs = new Map<string, OpenLog>();
+  const inTurn = createStartQueue();
+  const perform = (call: RuntimeCall): Promise<Done> =>
+    (call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call));
+  return {
+    call(op, call) {
+      const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
+      const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
+      Promise.all(drained).then(() => perform(call)).then(
+        (done) => deliver({ type: 'runtime-done', op, ...done }),
+        (error: unknown) => deliver({ type: 'runtime-failed', op, failure: engine.asFailure(error, call) }),
+      );
+    },
+    openLog(stream, container, options, credit) {
+      logs.set(stream, engine.openLog(container, options, credit,
+        (data) => deliver({ type: 'log-chunk', stream, data }),
+        (error) => {
+          logs.delete(stream);
+          deliver({ type: 'log-end', stream, error });
+        }));
+    },
+    logCredit: (stream, bytes) => logs.get(stream)?.credit(bytes),
+    closeLog(stream) {
+      logs.get(stream)?.close();
+      logs.delete(stream);
+    },
+    openFlow: (flow, target, credit) => flows.open(flow, target, credit),
+    // These can deliver events, which must not happen inside a call into the port.
+    flowInput: (flow, input) => void setImmediate(() => flows.input(flow, input)),
+    flowCredit: (flow, bytes) => void setImmediate(() => flows.credit(flow, bytes)),
+    closeFlow: (flow) => void setImmediate(() => flows.close(flow)),
+    closeStreams() {
+      flows.closeAll();
+      for (const log of logs.values()) log.close();
+    },
+  };
+}

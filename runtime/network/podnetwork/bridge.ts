@@ -1,0 +1,65 @@
+// The node's pod bridge, and the veth pairs that connect sandboxes to it.
+
+import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { attempt, run, runBatch } from '../../host/command.ts';
+import type { HostLink } from './host.ts';
+import { macOf, shortHash } from './names.ts';
+
+export interface Bridge { readonly name: string; readonly subnet: Subnet; readonly mtu: number }
+
+export async function ensureBridge({ name, subnet, mtu }: Bridge, links: readonly HostLink[]): Promise<void> {
+  const gateway = firstAddress(subnet);
+  const found = links.find((link) => link.name === name);
+  const commands = found === undefined ? [`link add ${name} type bridge`] : [];
+  if (found?.addresses.includes(gateway) !== true) {
+    commands.push(`address flush dev ${name}`, `link set ${name} address ${macOf(gateway)}`,
+      `address add ${gateway}/${subnet.prefix} dev ${name}`);
+  }
+  if (found?.up !== true || found.mtu !== mtu) commands.push(`link set ${name} mtu ${mtu} up`);
+  // Deleting a bridge leaves its ports behind.
+  const detached = links.filter((link) => link.alias?.startsWith(`${name}/`) === true && link.master !== name);
+  await runBatch('ip', [...commands, ...detached.flatMap((link) => joinBridge(link.name, name))]);
+}
+
+/** Hairpin mode lets a pod reach itself through a Service. */
+function joinBridge(veth: string, bridge: string): readonly string[] {
+  return [`link set ${veth} master ${bridge}`, `link set ${veth} type bridge_slave hairpin on`];
+}
+
+export interface Sandbox { readonly id: string; readonly pid: number; readonly ip: string }
+
+/** There is one link per address, so two namespaces can never answer for the same pod. */
+export const vethName = (ip: string): string => `veth${shortHash(ip).slice(0, 11)}`;
+
+/** Goes into the link's alias, and tells which sandbox holds its other end. */
+const tagOf = ({ id, pid }: Sandbox): string => shortHash(`${id}/${pid}`);
+
+export async function isConnected(sandbox: Sandbox): Promise<boolean> {
+  const link = await attempt('ip', ['-oneline', 'link', 'show', 'dev', vethName(sandbox.ip), 'up']);
+  return link?.includes(tagOf(sandbox)) === true;
+}
+
+/**
+ * Gives the sandbox's network namespace an eth0 on the bridge. The host's end comes up last, so a link
+ * that is up is complete. The kernel removes the pair together with the namespace.
+ */
+export async function connect(bridge: Bridge, sandbox: Sandbox): Promise<void> {
+  const { pid, ip } = sandbox;
+  const veth = vethName(ip);
+  const { name, subnet, mtu } = bridge;
+  const create = (): Promise<string> => run('ip', ['-batch', '-'], [
+    `link add ${veth} mtu ${mtu} type veth peer name eth0 address ${macOf(ip)} mtu ${mtu} netns ${pid}`,
+  ]);
+  await create().catch(async () => {
+    // An earlier attempt stopped halfway, or closing TCP connections still keep a dead sandbox's namespace alive.
+    await attempt('ip', ['link', 'delete', veth]);
+    await create();
+  });
+  await run('nsenter', [`--net=/proc/${pid}/ns/net`, 'ip', '-batch', '-'], [
+    `address add ${ip}/${subnet.prefix} broadcast + dev eth0`,
+    'link set eth0 up',
+    `route add default via ${firstAddress(subnet)}`,
+  ]);
+  await run('ip', ['-batch', '-'], [...joinBridge(veth, name), `link set ${veth} alias ${name}/${tagOf(sandbox)} up`]);
+}

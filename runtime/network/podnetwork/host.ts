@@ -1,0 +1,67 @@
+// Reads the host's routes and network interfaces.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { endianness } from 'node:os';
+import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { run } from '../../host/command.ts';
+import { bridgePrefix, routeMetrics } from './names.ts';
+
+export interface HostRoute {
+  readonly to: Subnet;
+  readonly device: string;
+  /** Null for a directly connected network. */
+  readonly via: string | null;
+  readonly metric: number;
+}
+
+export interface HostLink {
+  readonly name: string;
+  readonly mtu: number;
+  readonly up: boolean;
+  readonly ethernet: boolean;
+  readonly master: string | undefined;
+  readonly alias: string | undefined;
+  readonly addresses: readonly string[];
+}
+
+const routeTable = '/proc/net/route';
+
+/** The main IPv4 routing table. Needs no privileges, and is empty on systems other than Linux. */
+export function readRoutes(): readonly HostRoute[] {
+  if (!existsSync(routeTable)) return [];
+  const number = (hex = ''): number => Buffer.from(hex, 'hex')[`readUInt32${endianness()}`]();
+  return readFileSync(routeTable, 'utf8').trim().split('\n').slice(1).map((line) => {
+    const [device = '', destination, gateway, , , , metric, mask] = line.split(/\s+/);
+    return {
+      to: subnetAround(number(destination), Math.clz32(~number(mask))),
+      device,
+      via: number(gateway) === 0 ? null : formatAddress(number(gateway)),
+      metric: Number(metric),
+    };
+  });
+}
+
+/** Whether the route was added by something other than a Shoal peer. */
+export function isForeignRoute({ device, metric }: HostRoute): boolean {
+  const { first, count } = routeMetrics;
+  return !device.startsWith(bridgePrefix) && (metric < first || metric >= first + count);
+}
+
+interface ListedLink {
+  readonly ifname: string;
+  readonly mtu: number;
+  readonly flags: readonly string[];
+  readonly master?: string;
+  readonly ifalias?: string;
+  readonly link_type?: string;
+  readonly addr_info?: readonly { readonly family: string; readonly local: string }[];
+}
+
+export async function readLinks(): Promise<readonly HostLink[]> {
+  const listed = JSON.parse(await run('ip', ['-json', '-details', 'address', 'show'])) as readonly ListedLink[];
+  return listed.map(({ ifname, mtu, flags, master, ifalias, link_type: type, addr_info: addresses = [] }) => ({
+    name: ifname, mtu, up: flags.includes('UP'), ethernet: type === 'ether', master, alias: ifalias,
+    addresses: addresses.filter(({ family }) => family === 'inet').map(({ local }) => local),
+  }));
+}

@@ -1,0 +1,156 @@
+// The adapter for the traffic and pod network ports.
+//
+// With root on Linux, the pod network and Services live in the kernel and outlive the peer. Otherwise a user-space
+// relay serves node ports, and the log says what is missing.
+
+import { join } from 'node:path';
+import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
+import { isLoopback } from '../../cluster/objects/ipv4.ts';
+import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import type { Route, TrafficPort } from '../../cluster/ports.ts';
+import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
+import type { EngineReach } from './engine-reach.ts';
+import { markRunning } from './podnetwork/cleanup.ts';
+import { isLinuxRoot, succeeds } from '../host/command.ts';
+import { readRoutes } from './podnetwork/host.ts';
+import { openLeases } from './podnetwork/leases.ts';
+import type { Leases } from './podnetwork/leases.ts';
+import { kernelNames, tableName } from './podnetwork/names.ts';
+import { createSandboxNetwork } from './podnetwork/sandboxes.ts';
+import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
+import { createHealthChecks } from './traffic/health-checks.ts';
+import { Kernel } from './traffic/kernel.ts';
+import { createProxy } from './traffic/proxy.ts';
+import { relayedRoutes } from './traffic/relay.ts';
+import { usablePods, usableRoutes } from './traffic/usable.ts';
+
+export interface TrafficOptions {
+  /** Names this peer's own table, so that peers on one machine don't get into each other's. */
+  readonly owner: string;
+  readonly hostIP: string;
+  readonly log: (line: string) => void;
+  /** The TCP ports that the peer listens on, which are never redirected. */
+  readonly reservedPorts?: readonly number[];
+  /** Absent or null if no Docker engine is used, or none answers. */
+  readonly engine?: EngineReach | null;
+  /** The network flags that the peer was given. The cluster's stored settings win, with a warning. */
+  readonly requested?: Partial<NetworkConfig>;
+}
+
+export interface Traffic extends TrafficPort, PodNetworkPort {
+  /** Whether this process can connect to the addresses of its pods. */
+  readonly reachesPods: boolean;
+  /** For a runtime whose sandboxes have network namespaces. Leases are kept in `dir`. Null in relay mode. */
+  openBridge(dir: string): SandboxNetwork | null;
+  /** Calls back when the node's address on the bridge can be bound, and again if it changes. */
+  onGateway(listener: (ip: string) => void): void;
+  close(): Promise<void>;
+}
+
+export function createTraffic(options: TrafficOptions): Traffic {
+  const { owner, hostIP, log, reservedPorts = [], engine = null, requested = {} } = options;
+  const warn = warnOnce(log), onLoopback = isLoopback(hostIP), limitation = relayNotice(engine);
+  if (limitation !== null) log(limitation);
+  const gatewayListeners: ((ip: string) => void)[] = [];
+  const onGateway = (ip: string): void => gatewayListeners.forEach((listener) => listener(ip));
+  const names = kernelNames(tableName(owner));
+  const unmark = markRunning(names.table);
+  const kernel = limitation === null ? new Kernel({ names, onLoopback, onGateway, log, warn }) : null;
+  const dial = kernel === null && engine?.routable === false ? engine.dial : undefined;
+  const relayAddress = kernel === null || onLoopback ? hostIP : '127.0.0.1';
+  const proxy = createProxy({ hostIP: relayAddress, log, ...dial === undefined ? {} : { dial } });
+  const serveHealthChecks = createHealthChecks(onLoopback ? hostIP : '0.0.0.0', warn);
+  let plan: NetworkPlan = { config: null, self: null, nodes: [], pods: [] };
+  /** Null before the first call of `apply` and after `close`. The kernel is left as it is then. */
+  let given: readonly Route[] | null = null;
+  let leases: Leases | null = null;
+
+  function update(): void {
+    if (given === null) return;
+    const dockerSubnet = engine?.subnet ?? readRoutes().find(({ device }) => device === 'docker0')?.to;
+    const around = { hostIP: plan.self?.address ?? hostIP, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
+    const routes = usableRoutes(given, around);
+    const pods = usablePods(plan.pods, (uid) => leases?.addressOf(uid), around);
+    if (leases === null && plan.pods.some(({ ingress, egress }) => ingress !== null || egress !== null)) {
+      warn('NetworkPolicies are not enforced for this node\'s pods, because that needs Docker and root on Linux');
+    }
+    kernel?.apply({ plan, routes, pods, bridged: leases !== null });
+    proxy.apply(relayedRoutes(relayAddress, routes, pods));
+    serveHealthChecks(routes);
+  }
+
+  return {
+    reachesPods: dial === undefined,
+    apply(routes) {
+      given = routes;
+      update();
+    },
+    configure(next) {
+      plan = next;
+      overriddenFlags(requested, plan.config).forEach(warn);
+      update();
+    },
+    usesBridge: () => leases !== null,
+    openBridge(dir) {
+      if (kernel === null) return null;
+      leases = openLeases(join(dir, 'pod-addresses'));
+      const loadRules = (): Promise<void> => {
+        update();
+        return kernel.rulesLoaded();
+      };
+      return createSandboxNetwork(leases, {
+        subnet: () => plan.self?.subnet ?? null, bridgeFor: (uid) => kernel.bridgeFor(uid), loadRules,
+      });
+    },
+    onGateway: (listener) => void gatewayListeners.push(listener),
+    async close() {
+      given = given?.map((route) => withoutOwnApi(route, hostIP)) ?? null;
+      update();
+      given = null;
+      serveHealthChecks([]);
+      await Promise.all([proxy.close(), kernel?.close()]);
+      unmark();
+    },
+  };
+}
+
+/** Says what is limited on this host and why. Null if the kernel can be used. */
+export function relayNotice(engine: EngineReach | null): string | null {
+  const reason = kernelObstacle(engine);
+  if (reason === null) return null;
+  const ports = engine?.routable === false ? 'TCP node ports' : 'node ports';
+  return `limited networking, because ${reason}: ${ports} and port-forward work through a relay, but cluster IPs, `
+    + 'cluster DNS, NetworkPolicies and pod traffic between hosts do not';
+}
+
+function kernelObstacle(engine: EngineReach | null): string | null {
+  if (engine?.sharesKernel === false) return 'Docker runs rootless, in a VM or on another host';
+  if (!isLinuxRoot()) return 'the pod network needs root on Linux';
+  if (!succeeds('nft', ['list', 'tables'])) return 'nft is missing or not permitted (install the package nftables)';
+  if (!succeeds('ip', ['-json', 'link', 'show', 'lo'])) return 'ip is missing (install the package iproute2)';
+  return null;
+}
+
+function overriddenFlags(requested: Partial<NetworkConfig>, stored: NetworkConfig | null): readonly string[] {
+  const keys = Object.keys(requested) as (keyof NetworkConfig)[];
+  return keys.filter((key) => stored !== null && stored[key] !== requested[key]).map((key) =>
+    `the cluster's ${key} is ${stored?.[key]}, not ${requested[key]} as this peer was told; `
+    + 'to change it, edit the ConfigMap kube-system/shoal-network');
+}
+
+/** While this peer is down, its pods should reach the API at the other peers. */
+function withoutOwnApi(route: Route, hostIP: string): Route {
+  if (route.name !== 'default/kubernetes:https') return route;
+  const others = route.backends.filter(({ ip }) => ip !== hostIP);
+  return others.length === 0 ? route : { ...route, backends: others };
+}
+
+function warnOnce(log: (line: string) => void): (message: string) => void {
+  const seen = new Set<string>();
+  return (message) => {
+    if (seen.has(message)) return;
+    if (seen.size >= podNetworkLimits.warningsMax) seen.clear();
+    seen.add(message);
+    log(`warning: ${message}`);
+  };
+}

@@ -1,0 +1,66 @@
+// Deletes conntrack entries that send a client somewhere other than a current endpoint.
+//
+// NAT is decided by a flow's first packet. A steady UDP client would stay with a removed endpoint forever, or
+// with none if it started before the rule existed. A TCP client would keep sending its SYN to a dead node.
+// Established TCP connections are never touched.
+
+import { networkInterfaces } from 'node:os';
+import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import type { Route } from '../../../cluster/ports/traffic.ts';
+import { memoize } from '../nftables/memoize.ts';
+import type { AddressedPod } from '../nftables/pods.ts';
+import { attempt, run } from '../../host/command.ts';
+
+/** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. */
+export type Frontends = ReadonlyMap<string, ReadonlySet<string>>;
+
+export function frontendsOf(routes: readonly Route[], pods: readonly AddressedPod[]): Frontends {
+  const frontends = new Map<string, ReadonlySet<string>>();
+  for (const route of routes) for (const [key, endpoints] of routeFrontends(route)) frontends.set(key, endpoints);
+  for (const { ip, hostPorts } of pods) {
+    for (const { protocol, hostIP, hostPort, containerPort } of hostPorts) {
+      frontends.set(`${protocol.toLowerCase()} ${hostIP}:${hostPort}`, new Set([`${ip}:${containerPort}`]));
+    }
+  }
+  return frontends;
+}
+
+const routeFrontends = memoize(({ protocol, clusterIP, port, nodePort, backends, local, externalAddresses }: Route) => {
+  const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
+  if (nodePort > 0) addresses.push(`:${nodePort}`);
+  const endpoints = new Set([...backends, ...local?.backends ?? []].map((backend) => `${backend.ip}:${backend.port}`));
+  return addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const);
+});
+
+/** The frontends that are new, gone, have lost an endpoint or have gained their first. */
+export function affectedFrontends(before: Frontends, after: Frontends): Frontends {
+  const affected = new Map<string, ReadonlySet<string>>();
+  for (const key of new Set([...before.keys(), ...after.keys()])) {
+    const old = before.get(key), now = after.get(key) ?? new Set<string>();
+    if (old === now) continue;
+    const changed = old === undefined || (old.size === 0 && now.size > 0) || [...old].some((each) => !now.has(each));
+    if (changed) affected.set(key, now);
+  }
+  return affected;
+}
+
+/** The original destination, and then the source of the replies. */
+const entryPattern = /^(udp|tcp) .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/gm;
+
+export async function sweepConntrack(frontends: Frontends): Promise<void> {
+  if (frontends.size === 0) return;
+  const own = new Set(Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)));
+  for (const protocol of new Set([...frontends.keys()].map((key) => key.slice(0, 3)))) {
+    const scope = ['-f', 'ipv4', '-p', protocol, ...protocol === 'tcp' ? ['--state', 'SYN_SENT'] : []];
+    const listing = await run('conntrack', ['-L', ...scope]);
+    const stale = new Set<string>();
+    for (const [, , ip = '', port, endpoint, endpointPort] of listing.matchAll(entryPattern)) {
+      const current = frontends.get(`${protocol} ${ip}:${port}`)
+        ?? (own.has(ip) ? frontends.get(`${protocol} :${port}`) : undefined);
+      if (isLoopback(ip) || current === undefined || current.has(`${endpoint}:${endpointPort}`)) continue;
+      stale.add(`--orig-dst ${ip} --orig-port-dst ${port} --reply-src ${endpoint} --reply-port-src ${endpointPort}`);
+    }
+    // Deleting fails if the entries have expired in the meantime.
+    for (const filter of stale) await attempt('conntrack', ['-D', ...scope, ...filter.split(' ')]);
+  }
+}

@@ -1,0 +1,25 @@
+// Turns a peer's settings into what its pod network needs.
+
+import { isLoopback } from '../../cluster/objects/ipv4.ts';
+import { defaultNetworkConfig } from '../../cluster/objects/network-config.ts';
+import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import { probeReach } from '../engines/docker.ts';
+import { chooseClusterCidr } from '../network/podnetwork/cluster-cidr.ts';
+import { readRoutes } from '../network/podnetwork/host.ts';
+import { createTraffic } from '../network/traffic.ts';
+import type { Traffic } from '../network/traffic.ts';
+import type { Settings } from './settings.ts';
+import { usesContainerd } from '../engines/choice.ts';
+
+export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void): Promise<Traffic> {
+  const { hostIP, apiPort, listen, runtime, network: requested = {} } = settings;
+  const engine = runtime === 'process' || usesContainerd(settings) ? null : await probeReach();
+  const reservedPorts = [apiPort, Number(listen.split(':').at(-1))];
+  return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
+}
+
+/** The settings that this peer stores if it comes to lead a cluster that has none. */
+export function initialNetworkConfig(dir: string, { hostIP, network }: Settings): NetworkConfig {
+  const clusterCIDR = chooseClusterCidr(readRoutes(), isLoopback(hostIP) ? dir : null);
+  return { ...defaultNetworkConfig, clusterCIDR, ...network };
+}
