@@ -18,7 +18,7 @@ import type { SimRequest } from './ports/clients.ts';
 import { createWorld } from './world/world.ts';
 import type { World, WorldOptions } from './world/world.ts';
 import { startUsers } from './users/workload.ts';
-import { toleratingPods } from './check/tolerating.ts';
+import { toleratingPods } from './check/controllers/tolerating.ts';
 import { fencedPodAnnotation } from '../cluster/objects/fencing.ts';
 
 export interface RunResult {

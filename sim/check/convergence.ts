@@ -17,15 +17,15 @@ import type { Route, SandboxFact } from '../../cluster/ports.ts';
 import { dependents, everything, get, list } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { LogDescription } from '../../cluster/log/log.ts';
-import type { ContainersOracle } from './containers.ts';
-import { feasibleNode } from './feasible.ts';
-import type { History } from './history.ts';
+import type { ContainersOracle } from './pods/containers.ts';
+import { feasibleNode } from './scheduling/feasible.ts';
+import type { History } from './facts/history.ts';
 import type { OracleName } from './oracle.ts';
-import { isOver, isWell } from './phases.ts';
-import { sharedAddress } from './pod-network.ts';
-import { misrouted } from './ports.ts';
-import { misreported } from './reports.ts';
-import { unsettledSet } from './sets.ts';
+import { isOver, isWell } from './facts/phases.ts';
+import { sharedAddress } from './network/pod-network.ts';
+import { misrouted } from './network/ports.ts';
+import { misreported } from './pods/reports.ts';
+import { unsettledSet } from './controllers/sets.ts';
 import { fenceLeaseKey } from '../../cluster/objects/fencing.ts';
 
 export interface Unsettled { readonly oracle: OracleName; readonly what: string }

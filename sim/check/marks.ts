@@ -9,7 +9,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { DiskWrite } from '../../cluster/ports.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
-import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './frames.ts';
+import { frameKinds, isReadRefused, kindOf, logNumbers, logTypes } from './facts/frames.ts';
 import { markOfChange } from './marks/objects.ts';
 import { markOfNote } from './marks/notes.ts';
 import { marks } from './marks/names.ts';

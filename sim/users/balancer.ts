@@ -6,7 +6,7 @@ import { objectKey } from '../../cluster/ids.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../cluster/objects/types.ts';
 import { sameContent } from '../../cluster/canonical.ts';
-import type { History } from '../check/history.ts';
+import type { History } from '../check/facts/history.ts';
 import type { Report } from '../check/oracle.ts';
 import type { UserClient, UserOptions } from './client.ts';
 

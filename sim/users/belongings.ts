@@ -5,7 +5,7 @@
 // What always holds: addresses and ports are asked for by number, and only those that are free.
 
 import type { Random } from '../../cluster/random.ts';
-import type { Fields, Shapes } from '../check/wording.ts';
+import type { Fields, Shapes } from '../check/api/wording.ts';
 
 export interface Drawing {
   readonly random: Random;

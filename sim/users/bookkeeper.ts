@@ -7,8 +7,8 @@
 // leaves behind needs nobody's care.
 
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import { createBook, hear } from '../check/books.ts';
-import type { Book, Fate, Found, Heard } from '../check/books.ts';
+import { createBook, hear } from '../check/api/books.ts';
+import type { Book, Fate, Found, Heard } from '../check/api/books.ts';
 import type { Report } from '../check/oracle.ts';
 import { belongings, drawWords } from './belongings.ts';
 import type { Belonging } from './belongings.ts';
@@ -16,8 +16,8 @@ import { isFinal, messageOf } from './client.ts';
 import type { Call, Result, UserClient, UserOptions } from './client.ts';
 import { drawTerm, picks, selectorOf } from './selecting.ts';
 import type { Labels, Term } from './selecting.ts';
-import { saidOf, toldAs, withHead, wordings } from '../check/wording.ts';
-import type { Fields } from '../check/wording.ts';
+import { saidOf, toldAs, withHead, wordings } from '../check/api/wording.ts';
+import type { Fields } from '../check/api/wording.ts';
 
 export interface BookkeeperOptions extends UserOptions {
   /** Two, of which one begins as the other does. */

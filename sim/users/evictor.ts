@@ -4,7 +4,7 @@
 // it does not ask for again at once.
 
 import type { Pod } from '../../cluster/objects/types.ts';
-import { isReady } from '../check/phases.ts';
+import { isReady } from '../check/facts/phases.ts';
 import type { UserClient, UserOptions } from './client.ts';
 
 export interface EvictorOptions extends UserOptions {

@@ -5,8 +5,8 @@
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import { splitKey } from '../../cluster/ids.ts';
 import type { Change } from '../../cluster/state/types.ts';
-import type { History } from '../check/history.ts';
-import type { Cursor, Scope, WatchEvent, WatchOracle } from '../check/watches.ts';
+import type { History } from '../check/facts/history.ts';
+import type { Cursor, Scope, WatchEvent, WatchOracle } from '../check/api/watches.ts';
 import type { UserClient, UserOptions } from './client.ts';
 
 export interface HistorianOptions extends UserOptions {

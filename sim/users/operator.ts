@@ -5,9 +5,9 @@
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { objectKey } from '../../cluster/ids.ts';
-import type { History } from '../check/history.ts';
+import type { History } from '../check/facts/history.ts';
 import type { Report } from '../check/oracle.ts';
-import { versionsSince } from '../check/seen.ts';
+import { versionsSince } from '../check/facts/seen.ts';
 import type { UserClient, UserOptions } from './client.ts';
 
 export interface OperatorOptions extends UserOptions {

@@ -4,8 +4,8 @@
 import { objectKey } from '../../cluster/ids.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Begun, ClientsOracle } from '../check/clients.ts';
-import type { Operation } from '../check/linearizability.ts';
+import type { Begun, ClientsOracle } from '../check/api/clients.ts';
+import type { Operation } from '../check/api/linearizability.ts';
 import { isFinal } from './client.ts';
 import type { Call, Result, UserClient, UserOptions } from './client.ts';
 

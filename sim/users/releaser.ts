@@ -7,7 +7,7 @@
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import type { Deployment, KubeObject, ReplicaSet } from '../../cluster/objects/types.ts';
 import type { Report } from '../check/oracle.ts';
-import { isDone } from '../check/releases.ts';
+import { isDone } from '../check/controllers/releases.ts';
 import { attempting } from './client.ts';
 import type { RunnerOptions, UserClient } from './client.ts';
 

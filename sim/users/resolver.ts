@@ -1,7 +1,7 @@
 // Pods that look up Services at their own peer, whatever faults it is going through.
 
 import { clusterDomain } from '../../cluster/objects/pod-dns.ts';
-import { wrongDnsAnswer } from '../check/dns.ts';
+import { wrongDnsAnswer } from '../check/network/dns.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import type { UserClient } from './client.ts';

@@ -5,7 +5,7 @@
 import { objectKey, resourceName } from '../../cluster/ids.ts';
 import type { ObjectKey } from '../../cluster/ids.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import type { Cursor, Scope, WatchEvent, WatchOracle } from '../check/watches.ts';
+import type { Cursor, Scope, WatchEvent, WatchOracle } from '../check/api/watches.ts';
 import type { UserClient } from './client.ts';
 
 export interface WatcherOptions {

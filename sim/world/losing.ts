@@ -7,8 +7,8 @@
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import { hash32 } from '../../cluster/random.ts';
 import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
-import { holds } from '../check/log.ts';
-import type { DiskView } from '../check/log.ts';
+import { holds } from '../check/log/log.ts';
+import type { DiskView } from '../check/log/log.ts';
 import { mayLose } from '../faults/atlas.ts';
 import type { AtlasDisk } from '../faults/atlas.ts';
 import type { FaultOf } from '../faults/plan.ts';

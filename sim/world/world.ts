@@ -14,7 +14,7 @@ import { spoilState } from './canary.ts';
 import type { Canary } from './canary.ts';
 import { createChecker } from '../check/checker.ts';
 import type { Checker } from '../check/checker.ts';
-import type { DiskView } from '../check/log.ts';
+import type { DiskView } from '../check/log/log.ts';
 import type { Report, Violation } from '../check/oracle.ts';
 import type { Fault, FaultPlan } from '../faults/plan.ts';
 import { createHeap } from '../ports/heap.ts';
@@ -33,7 +33,7 @@ import { createOnce } from '../ports/once.ts';
 import { createTrace } from '../ports/trace.ts';
 import type { Note, SimTrace } from '../ports/trace.ts';
 import type { Witness } from './witness.ts';
-import { createLevelCheck } from '../check/levels.ts';
+import { createLevelCheck } from '../check/log/levels.ts';
 import { releases } from './upgrade.ts';
 
 export interface World {

@@ -7,7 +7,7 @@ import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';
 import { revision, term } from '../../cluster/ids.ts';
 import type { Change, Command } from '../../cluster/state/types.ts';
-import { createEvictionsOracle } from '../../sim/check/evictions.ts';
+import { createEvictionsOracle } from '../../sim/check/controllers/evictions.ts';
 import type { OracleName } from '../../sim/check/oracle.ts';
 import { a, podOf } from './stage.ts';
 

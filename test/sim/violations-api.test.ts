@@ -10,18 +10,18 @@ import { createRandom } from '../../cluster/random.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { Applied, Op } from '../../cluster/state/types.ts';
-import { createBook, hear } from '../../sim/check/books.ts';
-import { createCleanupOracle } from '../../sim/check/cleanup.ts';
-import { createRepetitions } from '../../sim/check/history.ts';
+import { createBook, hear } from '../../sim/check/api/books.ts';
+import { createCleanupOracle } from '../../sim/check/controllers/cleanup.ts';
+import { createRepetitions } from '../../sim/check/facts/history.ts';
 import type { OracleName, Report } from '../../sim/check/oracle.ts';
-import { createOverdueOracle } from '../../sim/check/overdue.ts';
-import { createQuotasOracle } from '../../sim/check/quotas.ts';
+import { createOverdueOracle } from '../../sim/check/pods/overdue.ts';
+import { createQuotasOracle } from '../../sim/check/api/quotas.ts';
 import type { Call, Result, UserClient } from '../../sim/users/client.ts';
 import { startGuest } from '../../sim/users/guest.ts';
 import { startHasty } from '../../sim/users/hasty.ts';
 import { drawTerm, picks, selectorOf } from '../../sim/users/selecting.ts';
-import { saidOf, toldAs, wordings } from '../../sim/check/wording.ts';
-import type { Fields } from '../../sim/check/wording.ts';
+import { saidOf, toldAs, wordings } from '../../sim/check/api/wording.ts';
+import type { Fields } from '../../sim/check/api/wording.ts';
 import { a, create, entryOf, namespace, pod, podKey, podOf } from './stage.ts';
 
 function ears(): { readonly said: OracleName[]; readonly report: Report } {

@@ -1,0 +1,92 @@
+// The oracle of what controllers count: whoever says that a pod is ready, in a ReplicaSet's status, in a
+// disruption budget or as an endpoint, had seen it ready and not on its way out. Judged from the committed
+// history.
+
+import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { matchesSelector } from '../../../cluster/objects/selector.ts';
+import type { EndpointSlice, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { splitKey } from '../../../cluster/ids.ts';
+import type { Change } from '../../../cluster/state/types.ts';
+import type { Report } from '../oracle.ts';
+import { isWell } from '../facts/phases.ts';
+
+export interface CountsOracle {
+  /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
+  applied(seen: number | null, changes: readonly Change[]): void;
+}
+
+interface Known {
+  readonly pod: Pod;
+  /** The revision at which it was well last; Infinity: it is. */
+  readonly wellUntil: number;
+}
+
+export function createCountsOracle(report: Report): CountsOracle {
+  /** By namespace, then uid. */
+  const pods = new Map<string, Map<string, Known>>();
+
+  function note({ type, key, object, revision }: Change): void {
+    const { namespace } = splitKey(key), pod = object as Pod, { uid } = pod.metadata;
+    const near = pods.get(namespace) ?? new Map<string, Known>(), known = near.get(uid);
+    pods.set(namespace, near);
+    const before = known?.wellUntil ?? -1;
+    const wellUntil = type !== 'DELETED' && isWell(pod) ? Infinity : before === Infinity ? revision : before;
+    near.set(uid, { pod, wellUntil });
+  }
+
+  /** How many of these were well at some time since. */
+  function wellSince(seen: number, namespace: string, is: (pod: Pod) => boolean): number {
+    let count = 0;
+    for (const { pod, wellUntil } of pods.get(namespace)?.values() ?? []) {
+      if (wellUntil > seen && is(pod)) count += 1;
+    }
+    return count;
+  }
+
+  function checkCount(seen: number, { key, object, revision }: Change, claimed: number, most: number): void {
+    if (claimed <= most) return;
+    report('counted-as-is', `${key} ${object.metadata.uid} says at ${revision} that ${claimed} pods are `
+      + `ready, and since ${seen} no more than ${most} were`);
+  }
+
+  function checkEndpoints(seen: number, { key, object, revision }: Change): void {
+    const { namespace } = splitKey(key), known = pods.get(namespace);
+    for (const { conditions, targetRef, addresses } of (object as EndpointSlice).endpoints ?? []) {
+      if (conditions?.ready !== true || targetRef?.uid === undefined) continue;
+      const pod = known?.get(targetRef.uid);
+      if (pod !== undefined && pod.wellUntil > seen) continue;
+      report('counted-as-is', `${key} offers ${addresses[0]} of ${targetRef.name} at ${revision}, and since `
+        + `${seen} that pod was never ready to serve`);
+    }
+  }
+
+  return {
+    applied(seen, changes) {
+      for (const change of changes) {
+        const { resource, namespace } = splitKey(change.key);
+        if (resource === resources.pods) note(change);
+        if (seen === null || change.type === 'DELETED') continue;
+        if (resource === resources.endpointSlices) checkEndpoints(seen, change);
+        const claimed = claimedBy(change.object), before = change.previous;
+        // What was said before may be written down again for another reason.
+        if (claimed === 0 || (before !== null && claimed === claimedBy(before))) continue;
+        if (resource === resources.replicaSets) {
+          const { uid } = change.object.metadata;
+          const own = wellSince(seen, namespace, (pod) => controllerOf(pod)?.uid === uid);
+          checkCount(seen, change, claimed, own);
+        } else if (resource === resources.podDisruptionBudgets) {
+          const { selector } = (change.object as PodDisruptionBudget).spec ?? {};
+          const near = wellSince(seen, namespace, (pod) => matchesSelector(selector, pod.metadata.labels));
+          checkCount(seen, change, claimed, near);
+        }
+      }
+    },
+  };
+}
+
+/** How many pods are ready by what a ReplicaSet or a budget says. */
+function claimedBy(object: KubeObject): number {
+  const { currentHealthy = 0 } = (object as PodDisruptionBudget).status ?? {};
+  return (object as ReplicaSet).status?.readyReplicas ?? currentHealthy;
+}
