@@ -1,4 +1,4 @@
-# Objects that use many optional fields. test/unit/sparse-objects.test.ts takes the fields away one at a time.
+# Objects that use many optional fields. test/unit/actors/leader/controllers/sparse-objects.test.ts takes the fields away one at a time.
 - apiVersion: v1
   kind: Node
   metadata: {name: extra, labels: {zone: a}, annotations: {shoal.dev/peer-id: id-1}}

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createWatches } from '../../actors/serving/watches.ts';
-import { createApiWorld } from '../unit/api-world.ts';
+import { createApiWorld } from '../unit/cluster/api/api-world.ts';
 import { accepted, calmPlan, configMap, configMapsPath, createScene } from './world.ts';
 
 test('90 simultaneous patches of one object through three peers all succeed', () => {

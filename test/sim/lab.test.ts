@@ -20,7 +20,7 @@ import { compare } from '../../sim/lab/results/compare.ts';
 import { criticalT, meanOf } from '../../sim/lab/results/statistics.ts';
 import { executeRun } from '../../sim/lab/run.ts';
 import { loadPolicy } from '../../sim/policy/load.ts';
-import { apart, asking, host, spread, term } from '../unit/placement-world.ts';
+import { apart, asking, host, spread, term } from '../unit/actors/leader/scheduler/placement-world.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-lab-'));
 test.after(() => rmSync(dir, { recursive: true }));

@@ -1,6 +1,6 @@
 # One document per conformance test that is about the API of a kind: an object that is created, patched,
 # updated, watched, listed and deleted as that test does; what its Table shows (`+`: with -o wide), and what is
-# refused of it. Read by test/unit/kinds.test.ts.
+# refused of it. Read by test/unit/cluster/api/kinds.test.ts.
 test: '[sig-node] PodTemplates should run the lifecycle of PodTemplates'
 object:
   apiVersion: v1

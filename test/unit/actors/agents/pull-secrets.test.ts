@@ -1,0 +1,52 @@
+// Which credentials go to which registry.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createPuller } from '../../../../actors/agents/kubelet/puller.ts';
+import { decodeBase64Text } from '../../../../cluster/api/resources/base64.ts';
+import { credentialsFor } from '../../../../cluster/objects/docker-config.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { createRandom } from '../../../../cluster/random.ts';
+import { createVolumesWorld } from './volumes-world.ts';
+
+const login = (username) => ({ username, password: 'x' });
+const applies = (key, image) => credentialsFor(image, { [key]: login('me') }, decodeBase64Text).length > 0;
+
+test('credentials go only to the registry and path that they are for', () => {
+  const cases = [
+    ['https://index.docker.io/v1/', ['nginx', 'team/app:1', 'docker.io/team/app'], ['r.test/nginx', 'localhost/app']],
+    ['r.test', ['r.test/a/b:1', 'r.test/a@sha256:00'], ['r.test:5000/a', 'r.test.example/a', 'x.r.test/a', 'r.test']],
+    ['http://r.test:5000/v2/', ['r.test:5000/a'], ['r.test/a']],
+    ['*.r.test', ['eu.r.test/a'], ['r.test/a', 'a.b.r.test/a']],
+    ['r.test/team', ['r.test/team/a', 'r.test/team:1'], ['r.test/teammate/a']],
+  ];
+  for (const [key, yes, no] of cases) assert.equal([...yes, ...no].filter((image) => applies(key, image)), yes);
+});
+
+test('wildcards match as a regular expression would', () => {
+  const random = createRandom(1);
+  const word = (letters) => Array.from({ length: random.between(1, 5) }, () => letters[random.below(letters.length)]).join('');
+  for (let i = 0; i < 2_000; i += 1) {
+    const [pattern, host] = [word('ab*'), word('ab')];
+    assert.is(applies(`${pattern}.test`, `${host}.test/app`), new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(host), `${pattern} ${host}`);
+  }
+});
+
+test('the most specific entry comes first, and malformed ones are skipped', () => {
+  const auths = { 'r.test': { auth: btoa('me:p:ss').replace(/=/g, '') }, 'r.test/a': login('team'), 'r.test/': null, '*.test': { auth: '!' } };
+  assert.equal(credentialsFor('r.test/a', auths, decodeBase64Text), [login('team'), { username: 'me', password: 'p:ss' }]);
+});
+
+test('pods share a pull only if they have the same credentials', () => {
+  const { services, recorder, events, put } = createVolumesWorld();
+  put(resources.secrets, 'old', { type: 'kubernetes.io/dockercfg', data: { '.dockercfg': btoa(JSON.stringify({ 'r.test': login('me') })) } });
+  const calls = [];
+  const puller = createPuller({ ...services, runtime: (call) => calls.push(call.credentials) }, recorder);
+  for (const name of ['old', 'old', 'missing']) {
+    puller.pull('r.test/a', () => {}, { metadata: { namespace: 'default' }, spec: { imagePullSecrets: [{ name }] } });
+  }
+  assert.equal(calls, [[login('me')], undefined]);
+  assert.match(events[0], 'Unable to retrieve some image pull secrets (missing)');
+});
+
+test.run();

@@ -1,0 +1,79 @@
+// The parts of the service that need no systemd: its unit, when it joins, its shutdown times and its log.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { shutdownGrace } from '../../../../runtime/cli/host-shutdown.ts';
+import { joinTarget, refuseForeignFiles } from '../../../../runtime/cli/install.ts';
+import { dataDirectoryOf, environmentText, unitText } from '../../../../runtime/admin/service-unit.ts';
+import { atLevel, createLog } from '../../../../runtime/host/logging.ts';
+import { writeSettings } from '../../../../runtime/peer/settings.ts';
+
+test('paths stay paths in the unit, and it outwaits the grace period', () => {
+  const unit = (dir) => unitText({ command: ['/bin/node', '/s.js'], dir, shutdownGraceMs: 600_000 });
+  assert.match(unit('/my data'), '\nExecStart=/bin/node /s.js start --config /etc/shoal/config.yaml --dir "/my data"\n');
+  assert.match(unit('/d'), '\nTimeoutStopSec=645\n');
+  assert.equal([unit('/my data'), '[Unit]\n'].map(dataDirectoryOf), ['/my data', null]);
+  for (const dir of ['/a\nb', '/%h', '/$HOME', '/a"b']) assert.throws(() => unit(dir), /choose a path/);
+  assert.is(environmentText({ DOCKER_HOST: 'unix:///d', SHOAL_TOKEN: 'secret' }), 'DOCKER_HOST="unix:///d"\n');
+});
+
+test('install refuses a directory where uninstall would delete the files of others', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-install-'));
+  try {
+    writeFileSync(join(dir, 'notes.txt'), '');
+    assert.not.throws(() => refuseForeignFiles(dir));
+    writeFileSync(join(dir, 'log'), '');
+    assert.throws(() => refuseForeignFiles(dir), /log belongs to no peer/);
+    writeFileSync(join(dir, 'identity.key'), '');
+    assert.not.throws(() => refuseForeignFiles(dir));
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test('install joins once, and never creates or switches a cluster by mistake', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-install-')), tokenFile = join(dir, 'token');
+  const outcome = (address, flags) => joinTarget(address, { dir, ...flags }).catch(({ message }) => message);
+  try {
+    writeFileSync(tokenFile, 'secret\r\n');
+    assert.is(await outcome(undefined), null);
+    assert.match(await outcome(undefined, { tokenFile }), 'name one of its members');
+    assert.match(await outcome('a:1'), 'needs a token');
+    assert.equal(await outcome('a:1', { tokenFile }), { address: 'a:1', token: 'secret' });
+    writeSettings(dir, { membership: 'member', peers: ['a:1'] });
+    assert.is(await outcome('a:1', { tokenFile }), null);
+    assert.match(await outcome('b:1', { tokenFile }), 'already a member');
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test('critical pods get a part of the shutdown grace period', () => {
+  assert.equal(shutdownGrace({}), { ordinaryMs: 60_000, criticalMs: 30_000 });
+  assert.equal(shutdownGrace({ shutdownGraceMs: 9, shutdownCriticalGraceMs: 2 }), { ordinaryMs: 7, criticalMs: 2 });
+  assert.is(shutdownGrace({ shutdownGraceMs: 0 }), null);
+  assert.throws(() => shutdownGrace({ shutdownCriticalGraceMs: 91_000 }), /can't be longer/);
+});
+
+function logged(settings, isJournal = false) {
+  const lines = [], log = createLog('n', settings, { write: (line) => lines.push(line), isJournal });
+  atLevel(log, 'debug')('a');
+  log('b');
+  log('warning: c');
+  atLevel(log, 'error')('d\ne');
+  return lines;
+}
+
+test('the log filters by level, and writes text, journal priorities or JSON', () => {
+  assert.equal(logged({}), ['n: b', 'n: warning: c', 'n: d\ne']);
+  assert.equal(logged({ logLevel: 'debug' }, true), ['<7>n: a', '<6>n: b', '<4>n: warning: c', '<3>n: d\n<3>e']);
+  const records = logged({ logLevel: 'warn', logFormat: 'json' }).map((line) => JSON.parse(line));
+  assert.equal(records.map(({ level, node, msg }) => [level, node, msg]), [['warn', 'n', 'c'], ['error', 'n', 'd\ne']]);
+  assert.match(records[0].time, /^\d{4}-.*Z$/);
+  assert.is(atLevel(console.log, 'warn'), console.log);
+});
+
+test.run();

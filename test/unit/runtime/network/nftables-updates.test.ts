@@ -1,0 +1,58 @@
+// An update of the nftables table sends only what changed.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ruleset } from '../../../../runtime/network/nftables/ruleset.ts';
+import { difference } from '../../../../runtime/network/nftables/table.ts';
+import { usableRoutes } from '../../../../runtime/network/traffic/usable.ts';
+
+const route = (n, ...ports) => ({
+  name: `default/s${n}:80`, protocol: 'TCP', clusterIP: `10.96.0.${n}`, port: 80, nodePort: 0,
+  backends: ports.map((port) => ({ ip: '10.244.0.2', port })),
+});
+const three = [route(1, 1), route(2, 1), route(3, 1)];
+
+function tableOf(given, nodes = []) {
+  const routes = usableRoutes(given, { hostIP: '10.0.0.1', nodes, reservedPorts: [], warn: assert.unreachable });
+  return ruleset({ bridge: 'b', subnet: null, onLoopback: false, hasTunnel: false, nodes, routes, pods: [] });
+}
+
+const commandsFor = (...after) => difference('t', tableOf(three), tableOf(...after))
+  .filter((command) => !command.includes('ct mark')).map((command) => command.replace(/svc-\w+/, 'svc'));
+
+test('an endpoint change rewrites one chain, with a rule for each endpoint or a map for many', () => {
+  assert.equal(commandsFor(three.with(1, route(2, 7, 8))), [
+    'flush chain t svc',
+    'add rule t svc numgen random mod 2 0 meta l4proto tcp dnat ip to 10.244.0.2:7',
+    'add rule t svc numgen random mod 1 0 meta l4proto tcp dnat ip to 10.244.0.2:8',
+  ]);
+  const many = Array.from({ length: 17 }, (_, n) => n + 1);
+  assert.match(commandsFor(three.with(1, route(2, ...many))).at(-1), 'mod 17 map { 0 : 10.244.0.2 . 1, ');
+});
+
+test('Services come and go element by element', () => {
+  assert.equal(commandsFor([...three.slice(1), route(4, 1)]), [
+    'add chain t svc {  }',
+    'delete element t services { 10.96.0.1 . tcp . 80 }',
+    'delete element t cluster-ips { 10.96.0.1 }',
+    'flush chain t svc',
+    'add rule t svc numgen random mod 1 0 meta l4proto tcp dnat ip to 10.244.0.2:1',
+    'add element t services { 10.96.0.4 . tcp . 80 : goto svc }',
+    'add element t cluster-ips { 10.96.0.4 }',
+    'delete chain t svc',
+  ]);
+});
+
+test('a Service that loses its last endpoint leaves the map', () => {
+  assert.equal(commandsFor(three.with(1, route(2))),
+    ['delete element t services { 10.96.0.2 . tcp . 80 }', 'flush chain t svc', 'delete chain t svc']);
+});
+
+test('a new node adds its address, and no Service is rendered again', () => {
+  const nodes = [{ name: 'b', address: '10.0.0.2', subnet: null }];
+  assert.equal(commandsFor(three, nodes), ['add element t nodes { 10.0.0.2 }']);
+  const [before, after] = [[], nodes].map((each) => tableOf(three, each).find(({ name }) => name.startsWith('svc-')));
+  assert.is(after, before);
+});
+
+test.run();
