@@ -18,7 +18,7 @@ export interface Citations {
 export function citations(keys: readonly string[]): Citations {
   const folders = ['unit', 'e2e', 'scenario', 'contract', 'sim', 'data'];
   const paths = folders.flatMap((folder) => globSync(`test/${folder}/**/*.{ts,txt,yaml}`))
-    .filter((path) => !/^test\/(data\/conformance\/|unit\/conformance\.)/.test(path)).sort();
+    .filter((path) => !/^test\/(data\/conformance\/|unit\/tools\/conformance\.)/.test(path)).sort();
   const files = new Map<string, string[]>(), unknown: string[] = [];
   for (const path of paths) {
     const found = citedIn(readFileSync(path, 'utf8'), keys);
