@@ -6,6 +6,8 @@ export const featureLevels = {
   initial: 1,
   /** Release 0.2.0: quotas count what a resized pod still holds, and the API accepts that release's fields. */
   podResize: 2,
+  /** Release 0.3.0: peers exchange that release's messages, such as the results of their health checks. */
+  nodeHealth: 3,
 } as const;
 
 export interface LevelRange { readonly minLevel: number; readonly maxLevel: number }
@@ -13,7 +15,7 @@ export interface Release extends LevelRange { readonly version: string }
 
 export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
 /** A test keeps the version equal to that of package.json. */
-export const thisRelease: Release = { version: '0.2.0', minLevel: 1, maxLevel: featureLevels.podResize };
+export const thisRelease: Release = { version: '0.3.0', minLevel: 1, maxLevel: featureLevels.nodeHealth };
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 

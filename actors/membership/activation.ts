@@ -10,7 +10,7 @@ import type { LogMember } from '../../cluster/protocol/log.ts';
 import { levelOf, upgradeModeOf } from '../../cluster/state/level.ts';
 import { releaseOf } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
-import { supportsNextLevel } from '../replication/upgrade-status.ts';
+import { nextLevel, supportsNextLevel } from '../replication/upgrade-status.ts';
 
 export type LevelMessage = Extract<PeerMessage, { kind: 'level-ask' | 'level-reply' }>;
 
@@ -55,7 +55,7 @@ export function createActivation(core: Core, send: (to: PeerId, message: LevelMe
       if (upgradeModeOf(core.state) === 'auto' && core.now() - readySinceMs < delayMs) return;
       poll = openPoll() ?? {
         id: core.random.u32(),
-        level: levelOf(core.state) + 1,
+        level: Math.min(maxLevel, nextLevel(core.state, members)),
         untilMs: core.now() + upgradeLimits.confirmationMs,
         confirmed: new Set([core.self]),
       };

@@ -26,8 +26,14 @@ export function upgradeStatus(
     if (release === null) return [{ name, reason: 'has not registered its Node' }];
     if (release.maxLevel <= level) return [{ name, reason: `runs ${release.version}` }];
     return liveness === 'alive' ? [] : [{ name, reason: 'is unreachable' }];
-  });
-  return { level, nextLevel: level + 1, mode, waitingFor: waitingFor.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+  }).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { level, nextLevel: nextLevel(state, members), mode, waitingFor };
+}
+
+/** A cluster that has skipped a release goes straight to the highest level that all its members support. */
+export function nextLevel(state: State, members: readonly { readonly name: string }[]): number {
+  const supported = members.map(({ name }) => releaseOfNode(nodeOf(state, name))?.maxLevel ?? 0);
+  return Math.max(levelOf(state) + 1, Math.min(...supported));
 }
 
 export function supportsNextLevel(state: State, member: string): boolean {

@@ -47,7 +47,7 @@ test('releases are told apart, also after a rollback', () => {
 test('a snapshot keeps the format of 0.1.0 until the level changes, and one of a later level is refused', () => {
   assert.match(Buffer.from(encodeState(cluster(1).state)).toString(), /^{"format":1,"revision"/);
   assert.is(levelOf(decodeState(encodeState(cluster(2).state))), 2);
-  assert.match(decodeState(encodeState(cluster(3).state)).refusal, 'too old');
+  assert.match(decodeState(encodeState(cluster(thisRelease.maxLevel + 1).state)).refusal, 'too old');
 });
 
 test('probes and CA rotation are refused only while a node would ignore them', () => {
