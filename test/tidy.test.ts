@@ -91,6 +91,16 @@ test('everything in runtime/ has a level, and imports only from lower levels', (
   assert.equal(wrong, []);
 });
 
+test('no engine imports another, and the folders that engines share import none', () => {
+  const engines = ['docker', 'containerd', 'process'];
+  const partOf = (path) => /^runtime\/engines\/([^/.]+)/.exec(path)?.[1];
+  const wrong = sources.filter(({ path }) => [...engines, 'shared', 'images'].includes(partOf(path)))
+    .flatMap((source) => targets(source)
+      .filter((to) => engines.includes(partOf(to)) && partOf(to) !== partOf(source.path))
+      .map((to) => `${source.path} imports ${to}`));
+  assert.equal(wrong, []);
+});
+
 test('test/unit/ mirrors the folders of the sources', () => {
   const homeless = sources.map(({ path }) => path).filter((path) => path.startsWith('test/unit/'))
     .filter((path) => dirname(path) === 'test/unit' || !existsSync(dirname(path).slice('test/unit/'.length)));

@@ -1,7 +1,7 @@
 // Finds the Docker containers of earlier peers on this host, such as one whose data directory was wiped.
 
 import type Dockerode from 'dockerode';
-import { label } from '../engines/shared/facts.ts';
+import { label } from '../engines/shared/labels.ts';
 import { tableName } from '../network/nftables.ts';
 import { isAbandoned } from '../network/podnetwork/cleanup.ts';
 import { isLinuxRoot } from '../host/command.ts';

@@ -9,8 +9,7 @@ import { createNetworkIdentity } from '../replication/libp2p.ts';
 import { removeTable, tableName } from '../network/nftables.ts';
 import { releaseHostTraffic } from '../network/podnetwork/cleanup.ts';
 import { removePodVolumes } from '../storage/volumes.ts';
-import type { Settings } from '../peer/settings.ts';
-import type { RuntimeChoice } from '../engines/choice.ts';
+import { runtimeInUse } from '../engines/choice.ts';
 import { watchdogDir } from '../engines/watchdog.ts';
 import { readHeartbeat } from '../engines/watchdog/records.ts';
 import { isAlive, send } from '../host/proc.ts';
@@ -49,17 +48,8 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
   await containers.close();
   if (isClean) removeWatchdog(watchdogDir(join(dir, 'runtime'), owner));
-  if (containers.name === 'containerd') {
-    const { removeLeftovers } = await import('../engines/containerd/leftovers.ts');
-    await removeLeftovers(settings.runtimeEndpoint, () => false);
-  }
+  await containers.uninstall?.();
   return isClean;
-}
-
-/** A failed start can leave the settings naming a runtime that never ran a pod. */
-function runtimeInUse({ runtime, engine }: Settings): RuntimeChoice {
-  if (engine !== null) return 'auto';
-  return runtime === 'containerd' ? 'process' : runtime;
 }
 
 /** Left alone, the fencing watchdog would run until the leases of the removed pods expire. */

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
-import { hasSystemd, runTool } from '../host/host-tools.ts';
+import { hasSystemd, runTool } from '../host/command.ts';
 import { dataDirectoryOf, serviceName, servicePaths } from './service-unit.ts';
 
 /** Longer than systemd takes to kill a peer that doesn't stop, with the default grace period. */

@@ -15,7 +15,8 @@ import pc from 'picocolors';
 import { adminCertificate, readAuthority } from '../peer/authority.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
 import { nodeFlags } from '../host/node-flags.ts';
-import { probeDocker, probeReach } from '../engines/docker.ts';
+import { probeEngineReach } from '../engines/containers.ts';
+import { probeDocker } from '../engines/docker.ts';
 import { relayNotice } from '../network/traffic.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
@@ -136,7 +137,7 @@ async function run(session: Session): Promise<void> {
   await writeContexts(session);
   await nodesReady(session, door.client);
   progress.done(`${peers} peer${peers === 1 ? '' : 's'} running`);
-  const notice = relayNotice(runtime === 'docker' ? await probeReach() : null);
+  const notice = relayNotice(await probeEngineReach({ runtime, engine: null }));
   if (notice !== null) progress.note(notice);
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);
   const dashboard = await serveDashboard({ dir })

@@ -4,7 +4,7 @@ import type { ShutdownGrace } from '../../actors/agents/shutdown.ts';
 import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
-import { hasSystemd, runTool } from '../host/host-tools.ts';
+import { hasSystemd, runTool } from '../host/command.ts';
 
 /** The unit is ordered after the container runtime and the network, so both still work when systemd stops it. */
 export async function isHostShuttingDown(): Promise<boolean> {

@@ -3,8 +3,8 @@
 import Dockerode from 'dockerode';
 import { withApiVersion } from './docker/api-version.ts';
 import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
-import type { RuntimeChoice } from './choice.ts';
-import { createDockerRuntime } from './docker.ts';
+import type { EngineSettings, RuntimeChoice } from './choice.ts';
+import { createDockerRuntime, probeReach } from './docker.ts';
 import { builtinImages } from './images/archive.ts';
 import { createProcessRuntime } from './process.ts';
 import type { Traffic } from '../network/traffic.ts';
@@ -14,8 +14,9 @@ import { selectEngine } from './docker/discovery.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
 import { dockerStorage, processStorage } from './shared/runtime-storage.ts';
 import { containerdPrefix, usesContainerd } from './choice.ts';
-import { label } from './shared/facts.ts';
+import { label } from './shared/labels.ts';
 import { atLevel } from '../host/logging.ts';
+import type { EngineReach } from '../network/engine-reach.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -40,6 +41,8 @@ export type Containers = ContainersPort & {
   readonly files?: EngineFiles;
   readonly storage: RuntimeStorage;
   close(): Promise<void>;
+  /** After `close`: removes what the engine has installed on the host, unless pods of another peer still need it. */
+  uninstall?(): Promise<void>;
 };
 
 /**
@@ -56,6 +59,11 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
   return containers;
 }
 
+/** Whether the peer shares a network with the chosen engine. Null if the question doesn't arise, or nothing answers. */
+export async function probeEngineReach(settings: EngineSettings): Promise<EngineReach | null> {
+  return settings.runtime === 'process' || usesContainerd(settings) ? null : probeReach();
+}
+
 async function openContainerd(options: ContainersOptions): Promise<Containers> {
   const { endpoint: socket, owner, dir, hostIP, podNetwork, deliver, log } = options;
   const { checkContainerd } = await import('./containerd/check.ts');
@@ -69,7 +77,11 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
   const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
   if (version !== null) log(`containers run in containerd ${version}`);
   const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null });
-  return Object.assign(runtime, { version: engine, engine });
+  async function uninstall(): Promise<void> {
+    const { removeLeftovers } = await import('./containerd/leftovers.ts');
+    await removeLeftovers(socket, () => false);
+  }
+  return Object.assign(runtime, { version: engine, engine, uninstall });
 }
 
 /** Without this, the node's pods would run twice, on the same addresses and volumes. */

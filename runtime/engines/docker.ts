@@ -11,14 +11,15 @@ import type {
 import { sandboxImage } from './images/archive.ts';
 import { withApiVersion } from './docker/api-version.ts';
 import { engineFiles } from './docker/engine-files.ts';
-import {
-  containerName, failureOf, label, messageOf, podLabels, sandboxFact, statusOf,
-} from './shared/facts.ts';
+import { containerName, failureOf, sandboxFact } from './docker/facts.ts';
+import { messageOf, statusOf } from './shared/errors.ts';
+import { label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { dockerImages, imageId, load } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
-import { ConfigProblem, confinement } from './shared/confinement.ts';
+import { confinement } from './docker/confinement.ts';
+import { ConfigProblem } from './shared/non-root.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
 import { bindMount } from './docker/mounts.ts';

@@ -9,6 +9,7 @@ import { createEnforcer } from './watchdog/enforcer.ts';
 import { createLauncher } from './watchdog/launcher.ts';
 import { mayKill, scanProcesses } from './watchdog/processes.ts';
 import { bootMs, readRecord, readRecords, removeRecord, writeRecord } from './watchdog/records.ts';
+import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 
 export interface WatchdogOptions {
   /** The container runtime's name and directory. */
@@ -28,7 +29,7 @@ export const watchdogDir = (runtimeDir: string, owner: string): string =>
 /** `close` leaves the watchdog process running. */
 export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close(): void } {
   const dir = watchdogDir(options.runtimeDir, options.owner);
-  const processDir = options.runtime === 'process' ? resolve(options.runtimeDir, 'containers') : null;
+  const processDir = capabilitiesOf(options.runtime).cgroupsById ? null : resolve(options.runtimeDir, 'containers');
   const closed = new AbortController();
   const confirm = createLauncher(dir, closed.signal), enforce = createEnforcer(dir);
   let backupTimer: NodeJS.Timeout | undefined;

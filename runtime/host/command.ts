@@ -1,10 +1,21 @@
-// Runs the host's networking tools.
+// Runs the host's tools, such as ip, nft and systemctl.
 
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
-import { launch, toolEnvironment } from './launcher.ts';
+import { launch, launchNow, toolEnvironment } from './launcher.ts';
 
-/** Resolves with the program's output, or rejects with the start of its error message. */
+export interface ToolResult {
+  readonly ok: boolean;
+  readonly output: string;
+  /** Why it failed. */
+  readonly error: string;
+}
+
+/** A query takes milliseconds, so one that takes this long is stuck. */
+const queryTimeoutMs = 20_000;
+
+/** Runs after all earlier `run` calls. Resolves with the output, or rejects with the start of the error message. */
 export async function run(program: string, args: readonly string[], input: readonly string[] = []): Promise<string> {
   const { code, stdout, stderr } = await launch([program, ...args], input);
   if (code === 0) return stdout;
@@ -22,6 +33,15 @@ export async function runBatch(program: 'ip' | 'bridge', commands: readonly stri
   if (commands.length > 0) await run(program, ['-force', '-batch', '-'], commands);
 }
 
+/** For commands that may be slow: it doesn't queue with `run`. Never rejects; a tool that is missing has failed. */
+export async function runTool(program: string, args: readonly string[], timeoutMs: number = queryTimeoutMs): Promise<ToolResult> {
+  const { code, stdout, stderr } = await launchNow([program, ...args], [], timeoutMs)
+    .catch((error: Error) => ({ code: -1, stdout: '', stderr: error.message }));
+  const ok = code === 0;
+  return { ok, output: stdout.trim(), error: stderr.trim() || (ok ? '' : `${program} exited with code ${code}`) };
+}
+
+/** Blocks the thread, so it is only for checks at start-up. */
 export function succeeds(program: string, args: readonly string[]): boolean {
   const timeout = podNetworkLimits.commandTimeoutMs;
   return spawnSync(program, args, { env: toolEnvironment(), stdio: 'ignore', timeout }).status === 0;
@@ -30,3 +50,5 @@ export function succeeds(program: string, args: readonly string[]): boolean {
 export function isLinuxRoot(): boolean {
   return process.platform === 'linux' && process.getuid?.() === 0;
 }
+
+export const hasSystemd = (): boolean => existsSync('/run/systemd/system');

@@ -27,7 +27,8 @@ done`;
 
 type Shell = ChildProcessByStdio<Writable, Readable, null>;
 
-let idleShell: Shell | null = null;
+/** A shell keeps the environment that it started with, so it is reused only while that is current. */
+let idle: { readonly shell: Shell; readonly environment: string } | null = null;
 let previous: Promise<unknown> = Promise.resolve();
 
 /** `su` and cron leave the sbin directories out of PATH. */
@@ -37,14 +38,27 @@ export function toolEnvironment(): NodeJS.ProcessEnv {
 
 /** Commands run one at a time, in the order of the calls. They must print text. */
 export function launch(command: readonly string[], input: readonly string[]): Promise<Finished> {
-  if (command.some((argument) => argument.includes('\n'))) {
-    return Promise.reject(new Error(`an argument of ${command[0]} contains a line break`));
-  }
-  const text = input.join('\n').trimEnd();
-  const request = `${command.length} ${Buffer.byteLength(text)}\n${command.join('\n')}\n${text}`;
-  const result = previous.then(() => exchange(idleShell ?? startShell(), request));
+  const result = previous.then(() => launchNow(command, input, podNetworkLimits.commandTimeoutMs));
   previous = result.catch(() => undefined);
   return result;
+}
+
+/** Like `launch`, but neither waits for other commands nor holds them up. It starts another shell if it has to. */
+export async function launchNow(command: readonly string[], input: readonly string[], timeoutMs: number): Promise<Finished> {
+  if (command.some((argument) => argument.includes('\n'))) throw new Error(`an argument of ${command[0]} contains a line break`);
+  const text = input.join('\n').trimEnd();
+  const request = `${command.length} ${Buffer.byteLength(text)}\n${command.join('\n')}\n${text}`;
+  const environment = JSON.stringify(process.env);
+  if (idle?.environment !== environment) setIdle(null);
+  const shell = idle?.shell ?? startShell();
+  idle = null;
+  return exchange(shell, request, timeoutMs, () => setIdle({ shell, environment }));
+}
+
+/** At most one shell waits for work. The one it replaces exits at the end of its input. */
+function setIdle(next: typeof idle): void {
+  idle?.shell.stdin.end();
+  idle = next;
 }
 
 function startShell(): Shell {
@@ -58,13 +72,13 @@ function startShell(): Shell {
   }
   shell.stdout.setEncoding('utf8');
   return shell.on('exit', () => {
-    if (idleShell === shell) idleShell = null;
+    if (idle?.shell === shell) idle = null;
   });
 }
 
-function exchange(shell: Shell, request: string): Promise<Finished> {
+function exchange(shell: Shell, request: string, timeoutMs: number, release: () => void): Promise<Finished> {
   const { promise, resolve } = Promise.withResolvers<Finished>();
-  const timer = setTimeout(() => abandon('timed out'), podNetworkLimits.commandTimeoutMs);
+  const timer = setTimeout(() => abandon('timed out'), timeoutMs);
   const onClose = (): void => finish({ code: -1, stdout: '', stderr: 'its shell exited' });
   let reply = '';
 
@@ -83,11 +97,10 @@ function exchange(shell: Shell, request: string): Promise<Finished> {
     if (reply.length > podNetworkLimits.commandOutputBytesMax) return abandon('printed too much');
     const [stdout = '', code, stderr = '', rest] = chunk.endsWith('\0') ? reply.split('\0') : [];
     if (rest === undefined) return;
-    idleShell = shell;
+    release();
     finish({ code: Number(code), stdout, stderr });
   }
 
-  idleShell = null;
   shell.on('close', onClose).stdout.on('data', onData);
   shell.stdin.write(request);
   return promise;

@@ -6,6 +6,7 @@ import type { KubeletSettings } from '../../actors/core/kubelet-settings.ts';
 import { mustBeFree } from '../host/free-port.ts';
 import { apiPortDefault } from './settings.ts';
 import type { Settings } from './settings.ts';
+import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 
 const kubeletPortDefault = 10_250;
 
@@ -13,13 +14,14 @@ export async function kubeletSettings(
   dir: string, settings: Settings, runtime: string, warn: (line: string) => void,
 ): Promise<KubeletSettings> {
   const { containerMaxPids, imageGc } = settings;
-  if (runtime === 'process' && containerMaxPids) {
-    throw new Error("the process runtime can't limit PIDs; use Docker, or set --container-max-pids 0");
+  const { pidLimits, isolation } = capabilitiesOf(runtime);
+  if (!pidLimits && containerMaxPids) {
+    throw new Error(`the ${runtime} runtime can't limit PIDs; use Docker, or set --container-max-pids 0`);
   }
   const appArmor = await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '');
   return {
     containerMaxPids, imageGc, port: await portOf(settings, warn), seccompRoot: resolve(dir, 'seccomp'),
-    appArmor: runtime !== 'process' && appArmor.startsWith('Y'),
+    appArmor: isolation && appArmor.startsWith('Y'),
   };
 }
 

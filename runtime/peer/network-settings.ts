@@ -3,17 +3,16 @@
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { defaultNetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
-import { probeReach } from '../engines/docker.ts';
+import { probeEngineReach } from '../engines/containers.ts';
 import { chooseClusterCidr } from '../network/podnetwork/cluster-cidr.ts';
 import { readRoutes } from '../network/podnetwork/host.ts';
 import { createTraffic } from '../network/traffic.ts';
 import type { Traffic } from '../network/traffic.ts';
 import type { Settings } from './settings.ts';
-import { usesContainerd } from '../engines/choice.ts';
 
 export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void): Promise<Traffic> {
-  const { hostIP, apiPort, listen, runtime, network: requested = {} } = settings;
-  const engine = runtime === 'process' || usesContainerd(settings) ? null : await probeReach();
+  const { hostIP, apiPort, listen, network: requested = {} } = settings;
+  const engine = await probeEngineReach(settings);
   const reservedPorts = [apiPort, Number(listen.split(':').at(-1))];
   return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
 }

@@ -5,6 +5,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Verdict } from './context.ts';
 import { securityOf } from './security.ts';
 import { needsProfile } from './profiles.ts';
+import { capabilitiesOf } from '../../../cluster/ports/engine-capabilities.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
@@ -27,15 +28,16 @@ export function runtimeMismatch(
   runtime: string | undefined, pod: Pick<Pod, 'spec'>, namespaceLabels: Labels,
 ): string | null {
   const containers = [...pod.spec.initContainers ?? [], ...pod.spec.containers];
-  if ((runtime === 'docker' || runtime === 'containerd') && containers.some(({ image }) => hostImage.test(image))) {
+  const capabilities = capabilitiesOf(runtime);
+  if (!capabilities.hostPrograms && containers.some(({ image }) => hostImage.test(image))) {
     return "can't run programs of the host (shoal.dev/host)";
   }
-  if (runtime !== 'process') return null;
-  if (!allowsHostAccess(namespaceLabels)) return "the namespace's PodSecurity level forbids";
-  if (containers.some(({ image }) => !hostImage.test(image) && !builtinImage.test(image))) {
+  if (!capabilities.isolation && !allowsHostAccess(namespaceLabels)) return "the namespace's PodSecurity level forbids";
+  if (!capabilities.images && containers.some(({ image }) => !hostImage.test(image) && !builtinImage.test(image))) {
     return "can't run container images (start Docker on the node)";
   }
-  if (pod.spec.runtimeClassName) return 'has no handlers for a RuntimeClass';
+  if (!capabilities.runtimeHandlers && pod.spec.runtimeClassName) return 'has no handlers for a RuntimeClass';
+  if (capabilities.isolation) return null;
   const isConfined = containers.some((container) =>
     needsProfile(pod, container) || Object.keys(securityOf(pod, container)).length > 0);
   return isConfined || pod.spec.securityContext?.sysctls?.length ? "can't apply a security context" : null;
@@ -43,7 +45,8 @@ export function runtimeMismatch(
 
 /** The kubelet's check, which also covers pods that name their node. Other mismatches show as waiting reasons. */
 export function runtimeRejection(runtime: string | undefined, pod: Pod, namespaceLabels: Labels): Verdict | null {
-  if (runtime === 'process' && !allowsHostAccess(namespaceLabels)) {
+  const { isolation } = capabilitiesOf(runtime);
+  if (!isolation && !allowsHostAccess(namespaceLabels)) {
     return {
       reason: 'PodSecurity',
       message: 'This node runs pods as processes with access to the host, which the PodSecurity level of namespace '
@@ -51,7 +54,7 @@ export function runtimeRejection(runtime: string | undefined, pod: Pod, namespac
     };
   }
   const sysctl = pod.spec.securityContext?.sysctls
-    ?.find(({ name }) => runtime === 'process' || sysctlNamespace(name) === null);
+    ?.find(({ name }) => !isolation || sysctlNamespace(name) === null);
   if (sysctl === undefined) return null;
   return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${sysctl.name}" would affect the whole node` };
 }

@@ -1,7 +1,7 @@
 // What the checks see of the machine.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { runTool } from '../../host/host-tools.ts';
+import { runTool } from '../../host/command.ts';
 
 export interface Host {
   /** The program's output, or null if it is missing or fails. */

@@ -2,7 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
-import { label, messageOf } from '../shared/facts.ts';
+import { messageOf } from '../shared/errors.ts';
+import { label } from '../shared/labels.ts';
 import { isLinuxRoot } from '../../host/command.ts';
 import { connectCri, hasCode } from './client.ts';
 import type { CriClient } from './client.ts';

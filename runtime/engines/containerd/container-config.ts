@@ -2,7 +2,7 @@
 
 import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgroup-values.ts';
 import type { ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
-import { verifyNonRoot } from '../shared/confinement.ts';
+import { verifyNonRoot } from '../shared/non-root.ts';
 import { allowedScore } from '../../host/oom-score.ts';
 import { canLimitSwap, isCgroupV2 } from './cgroups.ts';
 import { namespaceMode, profileType, propagationMode } from './messages.ts';

@@ -4,7 +4,7 @@
 // it is, so the execs of one container start one after another.
 
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
-import { isInside } from '../docker/flows.ts';
+import { isInside } from '../shared/container-process.ts';
 import { createGuard } from '../../streams/flows/guard.ts';
 import type { TaskEvent } from './client.ts';
 

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { limits } from '../../../cluster/limits.ts';
-import { pullWithCredentials } from '../docker/host-credentials.ts';
+import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
 import type { ImageStore } from '../images/own-images.ts';

@@ -1,11 +1,11 @@
 // The labels of sandboxes and containers. They hold all that a restarted peer needs to adopt them.
 
 import type { PodIdentity } from '../../../cluster/ports.ts';
-import { label as dockerLabel } from '../shared/facts.ts';
-import type { Labels } from '../shared/facts.ts';
+import { label as sharedLabel } from '../shared/labels.ts';
+import type { Labels } from '../shared/labels.ts';
 
 export const label = {
-  ...dockerLabel,
+  ...sharedLabel,
   hostname: 'dev.shoal.hostname',
   cgroupParent: 'dev.shoal.cgroup-parent',
   imageId: 'dev.shoal.image-id',

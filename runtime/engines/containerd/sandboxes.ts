@@ -3,8 +3,9 @@
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
-import { messageOf, podLabels, podOf } from '../shared/facts.ts';
-import type { Labels } from '../shared/facts.ts';
+import { messageOf } from '../shared/errors.ts';
+import { podLabels, podOf } from '../shared/labels.ts';
+import type { Labels } from '../shared/labels.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
 import { cgroupParents } from './cgroups.ts';

@@ -1,7 +1,7 @@
 // Pins the Engine API version. A call without one gets the engine's newest, which can change with any upgrade.
 
 import type Dockerode from 'dockerode';
-import { messageOf, statusOf } from '../shared/facts.ts';
+import { messageOf, statusOf } from '../shared/errors.ts';
 
 /** API 1.44, of Docker 25, is the oldest that Docker 29 accepts. */
 const preferredMinor = 44;

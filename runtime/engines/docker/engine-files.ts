@@ -10,7 +10,7 @@ import { pack } from 'tar-stream';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { EngineFiles } from '../../storage/volumes/node-storage.ts';
-import { messageOf, statusOf } from '../shared/facts.ts';
+import { messageOf, statusOf } from '../shared/errors.ts';
 import { load } from './images.ts';
 import { bindMount } from './mounts.ts';
 

@@ -22,7 +22,9 @@ import { createSizer } from '../../streams/flows/sizer.ts';
 import type { Resize } from '../../streams/flows/sizer.ts';
 import { createFlowTable, outletOf } from '../../streams/flows/table.ts';
 import type { FlowTable, Opening as TableOpening } from '../../streams/flows/table.ts';
-import { messageOf, sandboxFact, statusOf } from '../shared/facts.ts';
+import { sandboxFact } from './facts.ts';
+import { messageOf, statusOf } from '../shared/errors.ts';
+import { isInside } from '../shared/container-process.ts';
 
 export type DockerFlows = FlowTable;
 
@@ -155,15 +157,6 @@ async function end(docker: Dockerode, pid: Promise<number>, container: string, g
   // The answer has nothing to read, and holds its connection until somebody has.
   const answer = await kill.start({ Detach: true }) as Duplex;
   answer.destroy();
-}
-
-/** Whether that number is, on this machine, a process of the container: the engine may be elsewhere. */
-export function isInside(pid: number, container: string): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(container);
-  } catch {
-    return false;
-  }
 }
 
 // ── attach ───────────────────────────────────────────────────────────────────────────────────────────────

@@ -1,7 +1,7 @@
 // Engine calls that are safe to repeat.
 
 import type Dockerode from 'dockerode';
-import { messageOf, statusOf } from '../shared/facts.ts';
+import { messageOf, statusOf } from '../shared/errors.ts';
 
 /** Creates, or finds the one of that name: it was made by an earlier run of this call. */
 export async function createOrAdopt(

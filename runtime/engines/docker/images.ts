@@ -7,8 +7,8 @@ import type Dockerode from 'dockerode';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
-import { statusOf } from '../shared/facts.ts';
-import { pullWithCredentials, serverAddress } from './host-credentials.ts';
+import { statusOf } from '../shared/errors.ts';
+import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
 import { ignoring } from './idempotent.ts';
 import type { ImageStore } from '../images/own-images.ts';
 

@@ -3,16 +3,14 @@
 // What always holds: a file belongs to one container name and goes with it; no more of it is read than
 // Kubernetes shows.
 
-import { chmodSync, closeSync, mkdirSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type Dockerode from 'dockerode';
 import type { ContainerFact, ContainerSpec } from '../../../cluster/ports.ts';
-import { containerFact, label, lifeOf } from '../shared/facts.ts';
-import type { Labels } from '../shared/facts.ts';
-
-/** As in Kubernetes: bytes of the file, or bytes and lines of the log. */
-const fileBytesMax = 4_096;
-export const logBytesMax = 2_048, logLinesMax = 80;
+import { containerFact, lifeOf } from './facts.ts';
+import { label } from '../shared/labels.ts';
+import type { Labels } from '../shared/labels.ts';
+import { firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
 
 /** What Docker says of a container, with its last words. */
 export type FactOf = (info: Dockerode.ContainerInspectInfo) => Promise<ContainerFact>;
@@ -46,18 +44,6 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
     },
     drop(name) { rmSync(pathOf(name), { force: true }); },
   };
-}
-
-export function firstBytes(path: string): string {
-  let file: number;
-  try {
-    file = openSync(path, 'r');
-  } catch {
-    return '';
-  }
-  const bytes = Buffer.alloc(fileBytesMax), read = readSync(file, bytes);
-  closeSync(file);
-  return bytes.subarray(0, read).toString('utf8');
 }
 
 async function endOfLog(docker: Dockerode, info: Dockerode.ContainerInspectInfo): Promise<string> {

@@ -8,7 +8,7 @@ import { overlaps, parseSubnet } from '../../../cluster/objects/ipv4.ts';
 import type { Backend } from '../../../cluster/ports/traffic.ts';
 import type { EngineReach } from '../../network/engine-reach.ts';
 import { readRoutes } from '../../network/podnetwork/host.ts';
-import { label } from '../shared/facts.ts';
+import { label } from '../shared/labels.ts';
 
 interface EngineInfo {
   readonly KernelVersion?: string;

@@ -4,13 +4,14 @@
 // rules for its own bridges don't apply. Without a pod network, the sandbox goes on Docker's default bridge.
 
 import type Dockerode from 'dockerode';
-import { readFileSync } from 'node:fs';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
-import { containerName, label, podLabels, sandboxFact } from '../shared/facts.ts';
+import { containerName, sandboxFact } from './facts.ts';
+import { label, podLabels } from '../shared/labels.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
 import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
+import { isInside } from '../shared/container-process.ts';
 
 export interface SandboxHost {
   readonly docker: Dockerode;
@@ -80,21 +81,13 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
   const ip = labels[label.podIP];
   if (!network || ip === undefined || !running) return;
   try {
-    if (!isSandboxProcess(pid, id)) {
+    if (!isInside(pid, id)) {
       throw new Error(`the sandbox's process ${pid} has exited or is not visible; run Shoal in Docker's PID namespace`);
     }
     await network.attach({ id, pid, ip, uid: labels[label.podUid] ?? '' });
   } catch (error) {
     await ignoring([304, 404], docker.getContainer(id).stop({ t: 0 }));
     throw error;
-  }
-}
-
-export function isSandboxProcess(pid: number, id: string): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(id);
-  } catch {
-    return false;
   }
 }
 

@@ -3,8 +3,8 @@
 import type Dockerode from 'dockerode';
 import type { DiskCounters, RuntimeUsage, UsageDetails } from '../../../cluster/usage.ts';
 import { deviceName, interfacesOf } from '../../host/counters.ts';
-import { label } from '../shared/facts.ts';
-import { isSandboxProcess } from './sandbox.ts';
+import { label } from '../shared/labels.ts';
+import { isInside } from '../shared/container-process.ts';
 
 type Stats = Partial<Dockerode.ContainerStats>;
 
@@ -44,7 +44,7 @@ export async function sandboxTraffic(docker: Dockerode, owner: string): Promise<
   const sandboxes = [];
   for (const { Id: id } of await docker.listContainers({ filters })) {
     const info = await docker.getContainer(id).inspect().catch(() => null);
-    if (info === null || info.HostConfig.NetworkMode === 'host' || !isSandboxProcess(info.State.Pid, id)) continue;
+    if (info === null || info.HostConfig.NetworkMode === 'host' || !isInside(info.State.Pid, id)) continue;
     sandboxes.push({ id, interfaces: await interfacesOf(info.State.Pid) });
   }
   return sandboxes;

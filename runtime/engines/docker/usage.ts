@@ -7,7 +7,7 @@
 import type Dockerode from 'dockerode';
 import type { RuntimeUsage } from '../../../cluster/usage.ts';
 import { machineUsage } from '../../host/machine.ts';
-import { label } from '../shared/facts.ts';
+import { label } from '../shared/labels.ts';
 import { sandboxTraffic, usageDetails } from './usage-details.ts';
 
 /** Readings under way at once. */

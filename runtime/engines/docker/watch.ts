@@ -6,7 +6,8 @@
 
 import type { Readable } from 'node:stream';
 import type { ContainersEvent } from '../../../cluster/ports.ts';
-import { label, messageOf, statusOf } from '../shared/facts.ts';
+import { messageOf, statusOf } from '../shared/errors.ts';
+import { label } from '../shared/labels.ts';
 import type { FactOf } from './messages.ts';
 import { observeSandbox } from './sandbox.ts';
 import type { SandboxHost } from './sandbox.ts';

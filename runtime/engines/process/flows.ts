@@ -22,7 +22,7 @@ import { createSizer } from '../../streams/flows/sizer.ts';
 import type { Resize } from '../../streams/flows/sizer.ts';
 import type { Entry, Place, ProcessContainer } from './container.ts';
 import { openInput } from './input.ts';
-import { createLogReader } from './logs.ts';
+import { createLogReader } from '../shared/log-reader.ts';
 import { findTool } from './shim.ts';
 import { inTerminal, quoted, setSize } from './terminal.ts';
 

@@ -10,7 +10,7 @@ import { createRandom } from '../../../../cluster/random.ts';
 import { requestOf } from '../../../../cluster/objects/requests.ts';
 import { mergeKubeletFlags } from '../../../../runtime/cli/kubelet-flags.ts';
 import { parseInterfaces } from '../../../../runtime/host/counters.ts';
-import { confinement } from '../../../../runtime/engines/shared/confinement.ts';
+import { confinement } from '../../../../runtime/engines/docker/confinement.ts';
 import { usageDetails } from '../../../../runtime/engines/docker/usage-details.ts';
 
 test("AppArmor: the container's field wins over its annotation, and that over the pod's field", () => {

@@ -10,7 +10,7 @@ import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withApiVersion } from '../../../../runtime/engines/docker/api-version.ts';
-import { confinement } from '../../../../runtime/engines/shared/confinement.ts';
+import { confinement } from '../../../../runtime/engines/docker/confinement.ts';
 import { engineFiles, requireSharedFiles } from '../../../../runtime/engines/docker/engine-files.ts';
 import { load, pull } from '../../../../runtime/engines/docker/images.ts';
 import { openFileLimits } from '../../../../runtime/engines/docker/open-files.ts';

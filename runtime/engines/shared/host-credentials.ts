@@ -9,7 +9,7 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
-import { messageOf, statusOf } from '../shared/facts.ts';
+import { messageOf, statusOf } from './errors.ts';
 
 export interface HostCredentials {
   readonly credentials: readonly RegistryCredential[];

@@ -5,31 +5,8 @@
 import type Dockerode from 'dockerode';
 import type { ContainerFact, PodIdentity, RuntimeFailure, SandboxFact } from '../../../cluster/ports.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
-
-export const label = {
-  owner: 'dev.shoal.owner',
-  kind: 'dev.shoal.kind',
-  podNamespace: 'dev.shoal.pod.namespace',
-  podName: 'dev.shoal.pod.name',
-  podUid: 'dev.shoal.pod.uid',
-  container: 'dev.shoal.container',
-  attempt: 'dev.shoal.attempt',
-  sandbox: 'dev.shoal.sandbox',
-  podIP: 'dev.shoal.pod.ip',
-  image: 'dev.shoal.image',
-  messageFromLog: 'dev.shoal.message-from-log',
-} as const;
-
-export type Labels = Readonly<Record<string, string>>;
-
-export function podLabels(
-  owner: string, kind: 'sandbox' | 'container', pod: PodIdentity, attempt: number,
-): Labels {
-  return {
-    [label.owner]: owner, [label.kind]: kind, [label.podNamespace]: pod.namespace, [label.podName]: pod.name,
-    [label.podUid]: pod.uid, [label.attempt]: String(attempt),
-  };
-}
+import { messageOf, statusOf } from '../shared/errors.ts';
+import { label, podOf } from '../shared/labels.ts';
 
 /** `shoal_web_web-6d4cf_default_<uid>_0`: unique per attempt, so that making it twice finds the first. */
 export function containerName(part: string, pod: PodIdentity, attempt: number): string {
@@ -76,28 +53,10 @@ function addressOf(info: Dockerode.ContainerInspectInfo): string {
   return networks.map((network) => network.IPAddress).find((ip) => ip !== '') ?? '';
 }
 
-export function podOf(labels: Labels): PodIdentity {
-  return {
-    namespace: labels[label.podNamespace] ?? '', name: labels[label.podName] ?? '',
-    uid: labels[label.podUid] ?? '',
-  };
-}
-
 /** Docker says `0001-01-01T00:00:00Z` for what has not happened. */
 function time(text: string): number {
   const ms = Date.parse(text);
   return Number.isNaN(ms) || ms < 0 ? 0 : ms;
-}
-
-/** Docker's HTTP status, or 0 where the engine did not answer at all. */
-export function statusOf(error: unknown): number {
-  return typeof error === 'object' && error !== null && 'statusCode' in error ? Number(error.statusCode) : 0;
-}
-
-export function messageOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  const words = /^\(HTTP code \d+\) [^-]*- (.*)$/s.exec(text)?.[1] ?? text;
-  return words.trim();
 }
 
 /** An error of a call in the port's words; a silent engine is always `RuntimeUnavailable`. */

@@ -1,0 +1,35 @@
+// The labels on sandboxes and containers, by which a peer finds its own again.
+
+import type { PodIdentity } from '../../../cluster/ports.ts';
+
+export const label = {
+  owner: 'dev.shoal.owner',
+  kind: 'dev.shoal.kind',
+  podNamespace: 'dev.shoal.pod.namespace',
+  podName: 'dev.shoal.pod.name',
+  podUid: 'dev.shoal.pod.uid',
+  container: 'dev.shoal.container',
+  attempt: 'dev.shoal.attempt',
+  sandbox: 'dev.shoal.sandbox',
+  podIP: 'dev.shoal.pod.ip',
+  image: 'dev.shoal.image',
+  messageFromLog: 'dev.shoal.message-from-log',
+} as const;
+
+export type Labels = Readonly<Record<string, string>>;
+
+export function podLabels(
+  owner: string, kind: 'sandbox' | 'container', pod: PodIdentity, attempt: number,
+): Labels {
+  return {
+    [label.owner]: owner, [label.kind]: kind, [label.podNamespace]: pod.namespace, [label.podName]: pod.name,
+    [label.podUid]: pod.uid, [label.attempt]: String(attempt),
+  };
+}
+
+export function podOf(labels: Labels): PodIdentity {
+  return {
+    namespace: labels[label.podNamespace] ?? '', name: labels[label.podName] ?? '',
+    uid: labels[label.podUid] ?? '',
+  };
+}
