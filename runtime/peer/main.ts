@@ -46,6 +46,7 @@ import { createRandomPort } from '../host/random.ts';
 import { createOutbound } from '../api/outbound.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { createWatchdog } from '../engines/watchdog.ts';
+import { logLineOf } from './log-lines.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
@@ -298,6 +299,8 @@ function traceTo(log: (line: string) => void, isDebug: boolean): Ports['trace'][
       atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
     }
     if (what === 'panicked') error(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
+    const line = logLineOf(area, what, fields);
+    if (line !== null) atLevel(log, line[0])(line[1]);
     if (!wanted.has(area) && !wanted.has('all')) return;
     trace(`${area} ${what} ${
       Object.entries(fields).map(([key, value]) => `${key}=${String(value)}`).join(' ')}`);

@@ -1,0 +1,21 @@
+// The trace events that an operator always sees in the log, and their wording.
+
+import type { Ports } from '../../cluster/ports.ts';
+import type { LogLevel } from '../host/logging.ts';
+
+type Fields = Parameters<Ports['trace']['event']>[2];
+type Line = readonly [level: LogLevel, text: string];
+
+/** By `area/what`. Each line names what happened, to what, and why. */
+const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
+  'health/failed': ({ problem, fix }) => ['warn', `this node is not ready: ${problem}. ${fix}`],
+  'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
+  'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
+  'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready again after ${seconds} s`],
+  'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],
+};
+
+/** Null for events that are logged only when tracing. */
+export function logLineOf(area: string, what: string, fields: Fields): Line | null {
+  return lines[`${area}/${what}`]?.(fields) ?? null;
+}
