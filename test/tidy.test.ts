@@ -6,6 +6,7 @@ import { dirname, join, normalize } from 'node:path';
 import { test } from 'uvu';
 import { folderCycles } from './cycles.ts';
 import { releasedFiles } from '../tools/released-files.ts';
+import { compatFolder, exportsName, releasedModules } from '../tools/build/released-modules.ts';
 import * as assert from 'uvu/assert';
 
 interface Source { readonly path: string; readonly text: string; readonly code: string;
@@ -25,7 +26,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   sim: ['cluster', 'actors', 'sdk', 'sim'],
   test: ['examples', 'cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench', 'tools'],
   bench: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'test', 'bench'],
-  tools: ['cluster', 'runtime', 'tools'],
+  tools: ['cluster', 'actors', 'sdk', 'runtime', 'sim', 'tools'],
 };
 
 /** A folder of runtime/ imports only from lower levels. */
@@ -49,6 +50,7 @@ const entries = [
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
+  /^tools\/build\/compat\//, /^test\/trials\/[\w-]+\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */
@@ -117,6 +119,33 @@ test('no folder is part of an import cycle', () => {
 
 test('the list of released files names files that exist', () => {
   assert.equal(releasedFiles().filter(({ current }) => !existsSync(current)), []);
+});
+
+test('every name that the released package exports is still there, or has a wrapper in tools/build/compat/', () => {
+  const has = (path, name) => {
+    const text = sources.find((source) => source.path === path)?.text ?? '';
+    return exportsName(text, name)
+      || [...text.matchAll(/^export (?:type )?\* from '(.+)'/gm)].some(([, to]) => has(resolve(path, to), name));
+  };
+  const lost = releasedModules().flatMap((module) => module.sources.flatMap(({ path, values, types }) => existsSync(path)
+    ? [...values, ...types].filter((name) => !has(path, name)).map((name) => `${module.path}: ${name} is not in ${path}`)
+    : [`${module.path}: ${path} is gone`]));
+  assert.equal(lost, []);
+});
+
+test('the product imports no wrapper of a released export', () => {
+  const users = sources.filter((source) => !/^(test|tools)\//.test(source.path)
+    && targets(source).some((to) => to.startsWith(compatFolder)));
+  assert.equal(users.map(({ path }) => path), []);
+});
+
+test('what the package runs is among its dependencies', () => {
+  const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const bundled = /^runtime\/dashboard\/(client\/|bundle\.ts)/;
+  const missing = sources.filter(({ path }) => !/^(test|bench|tools)\//.test(path) && !bundled.test(path))
+    .flatMap(({ path, imports }) => imports.filter((to) => !/^(\.|node:)/.test(to))
+      .filter((to) => !(/^(@[^/]+\/)?[^/]+/.exec(to)[0] in dependencies)).map((to) => `${path} imports ${to}`));
+  assert.equal(missing, []);
 });
 
 test('the core imports only packages that have no door to the world', () => {

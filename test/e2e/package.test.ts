@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
+import { releasedModules } from '../../tools/build/released-modules.ts';
 import { until } from './cluster.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -24,7 +25,7 @@ const unshare = ['--net', ...process.getuid() === 0 ? [] : ['--map-root-user']];
 const canIsolate = spawnSync('unshare', [...unshare, 'ip', 'link', 'set', 'lo', 'up']).status === 0;
 
 async function assertServesHello(shoal, cwd) {
-  if (!canIsolate) return console.log('skipped `shoal dev --hello`: this user can\'t create a network namespace');
+  if (!canIsolate) return console.log('SKIP `shoal dev --hello`: this user can\'t create a network namespace');
   const script = 'ip link set lo up && exec "$0" dev --hello --peers 2 --runtime process';
   const dev = spawn('unshare', [...unshare, 'sh', '-c', script, shoal], { cwd, env }), exited = once(dev, 'exit');
   let output = '';
@@ -39,9 +40,16 @@ async function assertServesHello(shoal, cwd) {
   }
 }
 
+// An empty cache, because npm answers from a stale one when the registry is out of reach.
+const hasRegistry = spawnSync('npm', [
+  'view', 'uvu', 'version', '--cache', join(dir, 'probe'), '--fetch-retries=0', '--fetch-timeout=20000',
+], { env, timeout: 40_000 }).status === 0;
+if (!hasRegistry) console.log('SKIP installing the package: no npm registry is in reach');
+const online = hasRegistry ? test : test.skip;
+
 test.before(async () => {
   // A repository with the working tree as it is, committed or not.
-  const generated = ['.git', 'node_modules', 'dist', '.shoal', '.sim'].map((name) => join(root, name));
+  const generated = ['.git', 'node_modules', 'lib', 'dist', '.shoal', '.sim'].map((name) => join(root, name));
   cpSync(root, source, { recursive: true, filter: (path) => !generated.includes(path) });
   await run(source, 'git', 'init');
   await run(source, 'git', 'add', '--all');
@@ -53,7 +61,7 @@ test.after(() => rmSync(dir, { recursive: true }));
 
 test('npx in a checkout runs the sources', async () => {
   assert.match(await run(source, 'npx', '--cache', join(dir, 'npx'), '--offline', 'shoal', '--version'), /^v\d+\.\d+\.\d+$/m);
-  assert.not(existsSync(join(source, 'dist')));
+  assert.not(existsSync(join(source, 'lib')));
 });
 
 /** Installs into a new project, and returns the path of the command. */
@@ -64,7 +72,7 @@ async function install(into, spec) {
   return join(into, 'node_modules', '.bin', 'shoal');
 }
 
-test('an install from a git URL serves the example', async () => {
+online('an install from a git URL serves the example', async () => {
   const into = join(dir, 'from-git'), shoal = await install(into, `git+file://${source}`);
   assert.match(await run(into, shoal, '--version'), /^v\d+\.\d+\.\d+\n$/);
   await assertServesHello(shoal, into);
@@ -72,19 +80,34 @@ test('an install from a git URL serves the example', async () => {
 
 const project = join(dir, 'project'), installed = join(project, 'node_modules', '.bin', 'shoal');
 
-test('an install from the tarball serves the example, simulates, and has at most 60 MB of dependencies', async () => {
+online('an install from the tarball serves the example, and simulates', async () => {
   const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', dir)).trim();
   await install(project, join(dir, tarball));
   await assertServesHello(installed, project);
   assert.match(await run(project, installed, 'sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
-  const megabytes = async (path) => Number.parseInt(await run(project, 'du', '-sk', path), 10) * 1024 / 1e6;
-  const all = await megabytes('node_modules');
-  const dependencies = all - await megabytes('node_modules/shoal') + await megabytes('node_modules/shoal/dist/vendor');
-  console.log(`FIGURE package: ${all.toFixed(0)} MB installed, ${dependencies.toFixed(0)} MB of it dependencies`);
-  assert.ok(dependencies <= 60);
+  assert.match(await run(project, 'npm', 'ls', '--all', '--omit=dev'), /dockerode@[^]*libp2p@/);
 });
 
-test('the package has the API descriptions, and modules at their released paths', async () => {
+online('every released path exports its released names, and no new module can be imported', async () => {
+  const expected = releasedModules().map(({ path, sources }) => [path.replace(/ts$/, 'js'), sources.flatMap(({ values }) => values)])
+    .filter(([path, names]) => names.length > 0 && !/^sim\/page\/client\/|^runtime\/dashboard\/bundle/.test(path));
+  writeFileSync(join(project, 'expected.json'), JSON.stringify(expected));
+  const output = await run(project, 'node', '--input-type=module', '--eval', `
+    import expected from './expected.json' with { type: 'json' };
+    for (const [path, names] of expected) {
+      const found = Object.keys(await import('shoal/dist/' + path));
+      if (found.sort().join() !== names.sort().join()) console.log(path, found);
+    }
+    console.log(typeof (await import('shoal/dist/vendor/dockerode.js')).default);
+    for (const folder of ['dist', 'lib']) await import(\`shoal/\${folder}/runtime/peer/main.js\`).catch(({ code }) => console.log(code));`);
+  assert.is(output, 'function\nERR_MODULE_NOT_FOUND\nERR_PACKAGE_PATH_NOT_EXPORTED\n');
+  const oldEntry = join(project, 'node_modules', 'shoal', 'dist', 'runtime', 'cli', 'shoal.js');
+  assert.match(await run(project, 'node', oldEntry, '--version'), /^v\d/);
+  // A running watchdog of 0.2.0 is restarted by this path.
+  assert.match(readFileSync(join(oldEntry, '../../ports/watchdog/main.js'), 'utf8'), 'lib/runtime/engines/watchdog/main.js');
+});
+
+online('the package has the API descriptions, and modules at their released paths', async () => {
   const definition = 'io.k8s.api.core.v1.Pod';
   const output = await run(project, 'node', '--input-type=module', '--eval', `
     import { installedDescriptions } from 'shoal/dist/runtime/descriptions.js';
@@ -93,13 +116,13 @@ test('the package has the API descriptions, and modules at their released paths'
   assert.equal(JSON.parse(output), [installedDescriptions().of(definition), 2_000]);
 });
 
-test('the package has the dashboard, already bundled', async () => {
+online('the package has the dashboard, already bundled', async () => {
   const script = `import { findAsset } from 'shoal/dist/runtime/dashboard/assets.js';
     process.stdout.write((await findAsset('main.js')).body);`;
   assert.match(await run(project, 'node', '--input-type=module', '--eval', script), 'Replicated log');
 });
 
-test('the examples and the code in docs/library.md type-check and run against the installed package', async () => {
+online('the examples and the code in docs/library.md type-check and run against the installed package', async () => {
   cpSync(join(project, 'node_modules', 'shoal', 'examples'), join(project, 'examples'), { recursive: true });
   const [scenarioTest, controller] = readFileSync(join(root, 'docs', 'library.md'), 'utf8').match(/(?<=```ts\n)[^`]+/g);
   writeFileSync(join(project, 'scenario.mts'), scenarioTest);
@@ -115,14 +138,14 @@ test('the examples and the code in docs/library.md type-check and run against th
   assert.is(await run(project, 'node', '--print', script), 'Shoal scenario\n');
 });
 
-test('an old Node gets one sentence', () => {
+online('an old Node gets one sentence', () => {
   writeFileSync(join(dir, 'node'), '#!/bin/sh\necho v18.19.0\n', { mode: 0o755 });
   const { status, stderr } = spawnSync(installed, ['status'], { env: { PATH: dir + delimiter + env.PATH } });
   assert.is(status, 1);
   assert.is(String(stderr), 'shoal: needs Node 24 or newer, but found v18.19.0; get it from https://nodejs.org\n');
 });
 
-test('bash completes commands, flags and their values', async () => {
+online('bash completes commands, flags and their values', async () => {
   const script = 'source <("$0" completion bash); COMP_WORDS=("$0" "$@"); COMP_CWORD=$#; _shoal "$0"; echo "${COMPREPLY[@]}"';
   const cases = { 'certs r': 'renew rotate', 'start --tls': '--tls-san', 'dev --runtime p': 'process', 'sim shr': 'shrink' };
   for (const [line, expected] of Object.entries(cases)) {

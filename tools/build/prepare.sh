@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm's `prepare` script: builds dist/ for a tarball or for an install from a git URL.
+# npm's `prepare` script: builds the package for a tarball or for an install from a git URL.
 set -eu
 here=$(pwd -P)
 

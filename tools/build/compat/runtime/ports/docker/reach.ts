@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export type { EngineReach } from '../../../../../../runtime/network/engine-reach.ts';
