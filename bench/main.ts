@@ -2,10 +2,11 @@
 // Nothing is asserted about time. The parts of a benchmark that need a process of their own are this program
 // again, with `--role`.
 
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { benchApi } from './api.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
-import { benchFencing } from './fencing.ts';
 import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
 import { benchKubernetes } from './kubernetes/compare.ts';
@@ -13,18 +14,9 @@ import { benchLab } from './lab.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
-import { benchMishaps } from './mishaps.ts';
-import { benchOutages } from './outages.ts';
-import { benchPeers } from './peers.ts';
 import { benchPrediction, benchRehearse } from './rehearse.ts';
-import { benchSenders } from './senders.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
-import { benchTraffic } from './traffic.ts';
-import { trafficClient } from './traffic-load.ts';
-import { benchUpgrade } from './upgrade.ts';
-import { benchRestore } from './restore.ts';
-import { writer } from './write-load.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   disk: benchDisk,
@@ -39,17 +31,15 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
   growth: benchGrowth,
-  outages: benchOutages,
-  restore: benchRestore,
-  fencing: benchFencing,
-  mishaps: benchMishaps,
-  scale: benchScale, lab: benchLab, peers: benchPeers, senders: benchSenders, traffic: benchTraffic, upgrade: benchUpgrade,
+  scale: benchScale, lab: benchLab,
 };
+/** These are trials now, and still run under their old command. */
+const trials = ['fencing', 'mishaps', 'outages', 'peers', 'restore', 'senders', 'traffic', 'upgrade'];
 
-const roles: Readonly<Record<string, () => void>> = { load, member, traffic: trafficClient, writer };
+const roles: Readonly<Record<string, () => void>> = { load, member };
 
 async function main(names: readonly string[]): Promise<void> {
-  const all = { ...benchmarks, ...long };
+  const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
     console.error(`no benchmark is named "${unknown}"; there are: kubernetes, ${Object.keys(all).join(', ')}`);
@@ -60,6 +50,11 @@ async function main(names: readonly string[]): Promise<void> {
   for (const [name, run] of Object.entries(all)) {
     if (wanted.includes(name)) await run();
   }
+}
+
+async function runTrial(name: string): Promise<void> {
+  const runner = join(import.meta.dirname, '..', 'test', 'trials', 'main.ts');
+  if (spawnSync(process.execPath, [runner, name], { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
 }
 
 const [first = '', role = ''] = process.argv.slice(2);

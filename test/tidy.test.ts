@@ -50,7 +50,7 @@ const entries = [
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,
-  /^tools\/build\/compat\//, /^test\/trials\/[\w-]+\.ts$/,
+  /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|load\/roles)\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */

@@ -4,7 +4,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import { multiaddr } from '@multiformats/multiaddr';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fanIn } from '../../bench/senders.ts';
+import { fanIn } from '../trials/load/fan-in.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
 import { createNetwork } from '../../runtime/replication/libp2p.ts';
 import { createHandshakes } from '../../runtime/replication/libp2p/handshakes.ts';

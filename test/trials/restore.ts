@@ -5,15 +5,15 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { assert } from '../cluster/assert.ts';
-import { busybox } from '../test/docker.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';
-import type { HostCluster } from '../test/e2e/host-cluster.ts';
-import { count } from './figures.ts';
-import { web } from './traffic.ts';
-import { longestPauseMs, lostWrites, startWrites } from './write-load.ts';
-import type { Ack } from './write-load.ts';
+import { assert } from '../../cluster/assert.ts';
+import { busybox } from '../docker.ts';
+import { until } from '../e2e/cluster.ts';
+import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import type { HostCluster } from '../e2e/host-cluster.ts';
+import { count } from '../../bench/figures.ts';
+import { web } from './load/applications.ts';
+import { longestPauseMs, lostWrites, startWrites } from './load/write-load.ts';
+import type { Ack } from './load/write-load.ts';
 
 interface Files { readonly key: string; readonly backup: string; readonly volumes: string }
 
@@ -21,7 +21,7 @@ const note = 'written before the backup';
 const webPort = 30_001, notesPort = 30_002, podCount = 3;
 const writesBefore = 500, bulkObjects = 200, bulkBytes = 100_000;
 
-export async function benchRestore(): Promise<void> {
+async function main(): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-restore-'));
   const files = { key: join(dir, 'key'), backup: join(dir, 'backup'), volumes: join(dir, 'volumes.tar') };
   try {
@@ -106,3 +106,5 @@ function application(kind: string, name: string, nodePort: number, podSpec: obje
     { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', selector: labels, ports: [{ port: 8080, nodePort }] } },
   ];
 }
+
+await main();

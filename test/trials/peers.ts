@@ -4,15 +4,15 @@
 // Run it without root. As root, every peer loads its own Service rules into the one kernel after each join, and
 // dozens of nft processes starve a small machine.
 
-import { votersFor } from '../cluster/log/voters.ts';
-import { startCluster, until } from '../test/e2e/cluster.ts';
-import type { TestPeer } from '../test/e2e/cluster.ts';
-import { ms, printTable, sizeFrom } from './figures.ts';
+import { votersFor } from '../../cluster/log/voters.ts';
+import { startCluster, until } from '../e2e/cluster.ts';
+import type { TestPeer } from '../e2e/cluster.ts';
+import { ms, printTable, sizeFrom } from '../../bench/figures.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
 const patienceMs = 180_000;
 
-export async function benchPeers(): Promise<void> {
+async function main(): Promise<void> {
   const size = Math.max(4, sizeFrom('PEERS', 40));
   const rows: string[][] = [];
   let sinceMs = performance.now();
@@ -63,3 +63,5 @@ async function expectWrites(peer: TestPeer, expected: number): Promise<void> {
   const { items = [] } = JSON.parse(body) as { items?: unknown[] };
   if (items.length !== expected) throw new Error(`${peer.name} has ${items.length} of ${expected} writes`);
 }
+
+await main();

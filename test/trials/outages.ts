@@ -3,18 +3,19 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { busybox } from '../test/docker.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../test/e2e/host-cluster.ts';
-import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
-import { ms } from './figures.ts';
+import { assert } from '../../cluster/assert.ts';
+import { busybox } from '../docker.ts';
+import { until } from '../e2e/cluster.ts';
+import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
+import { ms } from '../../bench/figures.ts';
 
 const spec = {
   terminationGracePeriodSeconds: 1,
   containers: [{ name: 'app', image: busybox, command: ['sleep', '3600'] }],
 };
 
-export async function benchOutages(): Promise<void> {
+async function main(): Promise<void> {
   const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
   const [first, second, third] = [cluster.peer(1), cluster.peer(2), cluster.peer(3)];
   try {
@@ -30,7 +31,7 @@ export async function benchOutages(): Promise<void> {
       await sleep(30_000);
       await third.start();
     });
-    await countSurvivors(cluster, 'pause of 15 s', () => pause(third, 15_000));
+    await countSurvivors(cluster, 'pause of 15 s', () => pause(third, 15_000), { replicasMayMove: true });
     await timeFailover(cluster, second);
   } catch (error) {
     printLogs(cluster.peers);
@@ -52,12 +53,15 @@ function deploy(cluster: HostCluster): Promise<string> {
   });
 }
 
-async function countSurvivors(cluster: HostCluster, title: string, outage: () => Promise<void>): Promise<void> {
+async function countSurvivors(
+  cluster: HostCluster, title: string, outage: () => Promise<void>, { replicasMayMove = false } = {},
+): Promise<void> {
   const before = new Set((await cluster.readyPods('app', 6)).map(({ metadata }) => metadata.uid));
   await outage();
   const kept = (await cluster.readyPods('app', 6)).filter(({ metadata }) => before.has(metadata.uid));
   const bare = kept.filter(({ metadata }) => metadata.ownerReferences === undefined).length;
   console.log(`${title}: kept ${bare} of 3 bare pods and ${kept.length - bare} of 3 replicas`);
+  assert(bare === 3 && (replicasMayMove || kept.length === 6), `${title}: pods were lost`);
 }
 
 async function pause(peer: HostPeer, forMs: number): Promise<void> {
@@ -75,3 +79,5 @@ async function timeFailover(cluster: HostCluster, victim: HostPeer): Promise<voi
     (await cluster.peer(1).kubectl(...elsewhere)).match(/ 1\/1 +Running /g)?.length === 3, patienceMs);
   console.log(`host cut off: all replicas ready elsewhere after ${ms(performance.now() - startMs)} ms`);
 }
+
+await main();

@@ -3,7 +3,7 @@
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { Namespace } from '../test/e2e/hosts.ts';
+import type { Namespace } from '../../e2e/hosts.ts';
 
 export interface Target { readonly app: string; readonly host: string; readonly port: number }
 
@@ -22,8 +22,8 @@ export function startLoad(from: Namespace, targets: readonly Target[], samples: 
 
 /** The role gets `input` as its last argument, and prints one result per line, both as JSON. */
 export function startRole<T>(from: Namespace, role: string, input: unknown, results: T[]): () => void {
-  const main = fileURLToPath(new URL('./main.ts', import.meta.url));
-  const child = from.spawn([process.execPath, main, '--role', role, JSON.stringify(input)]);
+  const main = fileURLToPath(new URL('./roles.ts', import.meta.url));
+  const child = from.spawn([process.execPath, main, role, JSON.stringify(input)]);
   child.stderr?.pipe(process.stderr);
   if (child.stdout) createInterface(child.stdout).on('line', (line) => results.push(JSON.parse(line) as T));
   return () => void child.kill();

@@ -1,8 +1,8 @@
 // One client per peer creates ConfigMaps. A pause is a time in which no peer acknowledged any.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectClient } from '../test/e2e/client.ts';
-import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
+import { connectClient } from '../../e2e/client.ts';
+import type { HostCluster, HostPeer } from '../../e2e/host-cluster.ts';
 import { startRole } from './traffic-load.ts';
 
 export interface Ack { readonly name: string; readonly atMs: number }

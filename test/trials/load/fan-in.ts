@@ -1,13 +1,12 @@
 // Many members start sending to one peer at the same moment, as they do to a new leader. It uses the real network
-// adapter over loopback, all in one process, and fails if a message is lost. SENDERS sets their number.
+// adapter over loopback, all in one process.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateKeyPair } from '@libp2p/crypto/keys';
-import type { NetworkEvent, NetworkMember } from '../cluster/ports.ts';
-import { createNetwork } from '../runtime/replication/libp2p.ts';
-import type { Network } from '../runtime/replication/libp2p.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { count, ms, printTable, sizeFrom } from './figures.ts';
+import type { NetworkEvent, NetworkMember } from '../../../cluster/ports.ts';
+import { createNetwork } from '../../../runtime/replication/libp2p.ts';
+import type { Network } from '../../../runtime/replication/libp2p.ts';
+import { until } from '../../e2e/cluster.ts';
 
 export interface FanIn {
   readonly sent: number;
@@ -18,14 +17,6 @@ export interface FanIn {
 }
 
 const patienceMs = 90_000, betweenRoundsMs = 1_000;
-
-export async function benchSenders(): Promise<void> {
-  const senders = sizeFrom('SENDERS', 500);
-  const { sent, lost, disconnects, connectMs } = await fanIn(senders, 10);
-  printTable(`senders: ${senders} members send to one peer`, ['sent', 'lost', 'disconnects', 'ms to connect all'],
-    [[count(sent), count(lost), count(disconnects), ms(connectMs)]]);
-  if (lost > 0) process.exitCode = 1;
-}
 
 /** Each sender sends one message a round until all are connected, and for `rounds` more. */
 export async function fanIn(size: number, rounds: number): Promise<FanIn> {

@@ -3,17 +3,17 @@
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerStatus } from '../actors/replication/status.ts';
-import { assert, present } from '../cluster/assert.ts';
-import { busybox } from '../test/docker.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';
-import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
-import { ms } from './figures.ts';
+import type { PeerStatus } from '../../actors/replication/status.ts';
+import { assert, present } from '../../cluster/assert.ts';
+import { busybox } from '../docker.ts';
+import { until } from '../e2e/cluster.ts';
+import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
+import { ms } from '../../bench/figures.ts';
 
 const apiName = 'api.shoal.test', nodePort = 30_080;
 
-export async function benchMishaps(): Promise<void> {
+async function main(): Promise<void> {
   const cluster = await startHostCluster({ lans: [0, 0, 0], flags: ['--tls-san', apiName] });
   try {
     await deploy(cluster);
@@ -106,3 +106,5 @@ async function timed(what: string, attempt: () => Promise<unknown>): Promise<voi
   await until(what, async () => await attempt().finally(() => sleep(250)) !== false, patienceMs / 2);
   console.log(`${what}: ${ms(performance.now() - startMs)} ms`);
 }
+
+await main();

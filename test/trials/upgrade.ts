@@ -1,25 +1,25 @@
 // A rolling upgrade of three hosts under HTTP and write load, with a rollback on the way. Needs root and Docker.
-// SHOAL_PREVIOUS names a checkout of release 0.1.0, with its dependencies installed.
+// SHOAL_PREVIOUS names a checkout of an earlier release, with its dependencies installed.
 
 import { cpSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { assert } from '../cluster/assert.ts';
-import { canonicalText } from '../cluster/canonical.ts';
-import type { Pod } from '../cluster/objects/types.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { patienceMs, shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';
-import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
-import { count, printTable } from './figures.ts';
-import { measure, rollOut, web } from './traffic.ts';
-import { longestPauseMs, lostWrites, startWrites } from './write-load.ts';
-import type { Ack } from './write-load.ts';
+import { assert } from '../../cluster/assert.ts';
+import { canonicalText } from '../../cluster/canonical.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
+import { until } from '../e2e/cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
+import { count, printTable } from '../../bench/figures.ts';
+import { measure, rollOut, web } from './load/applications.ts';
+import { longestPauseMs, lostWrites, startWrites } from './load/write-load.ts';
+import type { Ack } from './load/write-load.ts';
 
 const steadyMs = 4_000;
 /** The previous release doesn't announce a restart, so a slow one would cost the node its pods. */
 const tolerant = { containers: [web], tolerations: [{ operator: 'Exists', effect: 'NoExecute' }] };
 
-export async function benchUpgrade(): Promise<void> {
+async function main(): Promise<void> {
   const checkout = process.env['SHOAL_PREVIOUS'];
   if (checkout === undefined) throw new Error('set SHOAL_PREVIOUS to a checkout of the release to upgrade from');
   const previous = [process.execPath, join(resolve(checkout), 'runtime/cli/shoal.ts')];
@@ -135,3 +135,5 @@ async function tryPrevious({ peer }: HostCluster, previous: readonly string[]): 
   await refused('joining', 'join', `${member.ip}:7443`, '--token', token, '--name', 'late', '--dir', join(host.dir, 'late'));
   await restart(host, shoalCommand);
 }
+
+await main();

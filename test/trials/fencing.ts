@@ -5,14 +5,14 @@ import { readFileSync, rmSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fenceAnnotation } from '../cluster/objects/fencing.ts';
-import { createNetworkIdentity } from '../runtime/replication/libp2p.ts';
-import { watchdogDir } from '../runtime/engines/watchdog.ts';
-import { busybox } from '../test/docker.ts';
-import { until } from '../test/e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../test/e2e/host-cluster.ts';
-import type { HostCluster, HostPeer } from '../test/e2e/host-cluster.ts';
-import { printTable, sizeFrom } from './figures.ts';
+import { fenceAnnotation } from '../../cluster/objects/fencing.ts';
+import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
+import { watchdogDir } from '../../runtime/engines/watchdog.ts';
+import { busybox } from '../docker.ts';
+import { until } from '../e2e/cluster.ts';
+import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
+import { printTable, sizeFrom } from '../../bench/figures.ts';
 
 /** `run` is drawn when the container starts. All hosts share one kernel, and so one uptime. */
 interface Line { readonly run: string; readonly node: string; readonly seconds: number }
@@ -37,7 +37,7 @@ const faults: Readonly<Record<string, Fault>> = {
   'peer and dockerd paused': pausing('shoal/pid', 'docker.pid'),
 };
 
-export async function benchFencing(): Promise<void> {
+async function main(): Promise<void> {
   const leaseSeconds = sizeFrom('SHOAL_LEASE_SECONDS', 15);
   const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
   try {
@@ -119,3 +119,5 @@ function statefulSet(sharedDir: string, leaseSeconds: number): object {
   const spec = { selector: { matchLabels: labels }, template };
   return { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'writer' }, spec };
 }
+
+await main();

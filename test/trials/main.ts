@@ -1,0 +1,38 @@
+// `npm run trial [NAME [ARGUMENT…]]`: runs one trial, or all of them in turn. A trial is a script in this folder that
+// puts real peers through faults, and exits non-zero if anything is lost. `--list` says what each one does.
+
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const pathOf = (name) => join(import.meta.dirname, `${name}.ts`);
+const names = readdirSync(import.meta.dirname).filter((file) => file.endsWith('.ts') && file !== 'main.ts')
+  .map((file) => file.slice(0, -3)).sort();
+const [wanted, ...args] = process.argv.slice(2);
+
+/** The first sentence of its opening comment. */
+function summary(name) {
+  const comment = /^(\/\/.*\n)+/.exec(readFileSync(pathOf(name), 'utf8'))[0];
+  return comment.replaceAll(/^\/\/ ?/gm, '').replaceAll('\n', ' ').split(/(?<=\.) /)[0];
+}
+
+function run(name) {
+  if (wanted === undefined && name === 'upgrade' && process.env.SHOAL_PREVIOUS === undefined) {
+    return 'SKIP upgrade: set SHOAL_PREVIOUS to a checkout of the release to upgrade from';
+  }
+  console.log(`\n── ${name}: ${summary(name)}`);
+  const startMs = performance.now();
+  const { status, signal } = spawnSync(process.execPath, [pathOf(name), ...args], { stdio: 'inherit' });
+  if (signal === 'SIGINT' || status === 130) process.exit(130);
+  if (status !== 0) process.exitCode = 1;
+  return `${status === 0 ? 'PASS' : 'FAIL'} ${name}, ${Math.round((performance.now() - startMs) / 1000)} s`;
+}
+
+if (wanted === '--list') {
+  for (const name of names) console.log(`${name.padEnd(14)}${summary(name)}`);
+} else if (wanted !== undefined && !names.includes(wanted)) {
+  console.error(`no trial is named "${wanted}"; there are: ${names.join(', ')}`);
+  process.exitCode = 2;
+} else {
+  console.log(`\n${(wanted === undefined ? names : [wanted]).map(run).join('\n')}`);
+}
