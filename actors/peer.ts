@@ -19,6 +19,7 @@ import { createFounding } from './membership/founding.ts';
 import { createMembership } from './membership/membership.ts';
 import type { Membership } from './membership/membership.ts';
 import { createServices } from './peer-services.ts';
+import { asKubelet } from './writer.ts';
 import { phases } from './phases.ts';
 import { createCatchUp } from './replication/catch-up.ts';
 import { createReplication } from './replication/replication.ts';
@@ -109,7 +110,7 @@ export function createPeer(
     usage: (wanted, done): void => api.usages.find(wanted, done),
   });
   const founding = createFounding(core, services);
-  const agents = createAgents(services, replication.gossip.beatNow);
+  const agents = createAgents(asKubelet(services), replication.gossip.beatNow);
   const leadership = createLeadership(services, (term) => {
     lifecycle({ type: 'leader', leads: term !== null, term: term ?? replication.term() });
     founding.leads(term);

@@ -5,6 +5,8 @@ export const workloadLimits = {
   podsPerRoundMax: 250,
   /** Claims, volumes or revisions written in one round. Each is a command, and may need a webhook call. */
   writesPerRoundMax: 32,
+  /** Operations of one controller that wait for a webhook's answer at once. Leaves calls free for clients. */
+  reviewsInFlightMax: 32,
   /** Wait before replacing a pod that its node rejected. It doubles, so that failed pods don't flood the log. */
   rejectionBackoffMsMin: 1_000,
   rejectionBackoffMsMax: 300_000,

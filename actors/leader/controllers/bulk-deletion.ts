@@ -10,5 +10,5 @@ import type { Step } from './controller.ts';
 export function deletionSteps(resource: ResourceName, objects: IteratorObject<KubeObject>): Step[] {
   const ops = objects.take(limits.collectedPerScan).map((object) => deleteOp(resource, object));
   const commands = Map.groupBy(ops, (_, at) => Math.floor(at / limits.collectedPerCommand));
-  return [...commands.values()].map((part) => ({ ops: part }));
+  return [...commands.values()].map((part) => ({ ops: part, independent: true }));
 }

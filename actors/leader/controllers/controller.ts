@@ -28,6 +28,8 @@ import type { Thinking } from '../../core/callouts.ts';
 import type { Recorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
+import { createWriter, refusalOf } from '../../writer.ts';
+import { authorOf } from './authors.ts';
 import { add, createQueue, done, hasReady, hasRoom, nextDueMs, readyKeys, take } from './queue.ts';
 import type { WorkQueue } from './queue.ts';
 
@@ -42,6 +44,8 @@ export interface Note {
 /** Operations that take effect together or not at all. */
 export interface Step {
   readonly ops: readonly Op[];
+  /** If admission refuses some of the operations, the others are still written. */
+  readonly independent?: boolean;
   readonly notes?: readonly Note[];
   /** What to say if it is refused for good reason: the refusal's message is appended. */
   readonly refused?: Note;
@@ -253,6 +257,7 @@ function createWorker(
   send: (event: ControllerEvent) => void,
 ): Worker {
   const { callouts } = services;
+  const writer = createWriter(services, term, definition.name, authorOf(definition.name));
   /** Of keys that wait for webhooks. */
   const thinkings = new Map<string, Thinking>();
   const draw = (): ApiContext => ({
@@ -319,9 +324,9 @@ function createWorker(
     }
     context.pending[key] = { steps, open: steps.length, failed: false };
     context.inFlight += 1;
-    steps.forEach(({ ops, denied }, step) => {
+    steps.forEach(({ ops, denied, independent }, step) => {
       const settled = (outcome: SubmitOutcome): void => send({ type: 'outcome', key, step, outcome });
-      if (denied === undefined) services.submit(ops, term, settled);
+      if (denied === undefined) writer.submit(ops, settled, independent);
       else settled(refusalOf(denied));
     });
   }
@@ -375,14 +380,9 @@ function createWorker(
     stop() {
       for (const { id } of thinkings.values()) callouts?.close(id);
       thinkings.clear();
+      writer.stop();
     },
   };
-}
-
-/** As the log would refuse it: what a policy wants is not a matter of trying at once again. */
-function refusalOf({ problem }: Problem): SubmitOutcome {
-  const reason = problem.reason === 'Invalid' ? 'Invalid' : 'Forbidden';
-  return { ok: false, refusal: { reason, message: problem.message ?? '' } };
 }
 
 const alphabet = 'bcdfghjklmnpqrstvwxz2456789';

@@ -15,11 +15,12 @@ import type { KubeObject, OwnerReference } from '../../../cluster/objects/types.
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { dependents, get, inTurn } from '../../../cluster/state/query.ts';
+import { dependents, get, inTurn, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
-import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from './controller.ts';
+import { warningOf } from './steps.ts';
 import { hasFinalizer } from '../../../cluster/objects/finalizers.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 
@@ -79,7 +80,7 @@ export function collect(state: State, key: string, context: ReconcileContext): R
   if (isMarked(object) && hasFinalizer(object, orphanFinalizer)) return orphan(state, resource, object);
   if (waits(object)) return serveForeground(state, resource, object);
   if (isMarked(object)) return nothing;
-  return judge(state, resource, object, context);
+  return { ...judge(state, resource, object, context), notes: misplacedOwnerNotes(state, object) };
 }
 
 /** Lets go of every dependent, then of the object. */
@@ -148,7 +149,22 @@ function judge(
     hasFinalizer(object, foregroundFinalizer);
   const propagation = foreground ? 'Foreground' : null;
   const op: Op | null = deletion(resource, object, { nowWallMs: context.nowWallMs, propagation });
-  return op === null ? nothing : { steps: [{ ops: [op] }] };
+  const refused = warningOf(object, 'FailedDelete', 'Its owner is gone, but it cannot be deleted: ');
+  return op === null ? nothing : { steps: [{ ops: [op], refused }] };
+}
+
+/** Warns of owners that exist, but in another namespace, or in any namespace if the object has none. */
+function misplacedOwnerNotes(state: State, object: KubeObject): readonly Note[] {
+  const { namespace = '', ownerReferences = [] } = object.metadata;
+  return ownerReferences.flatMap(({ apiVersion, kind, name, uid }) => {
+    const resource = registryOf(state).byKind(apiVersion, kind);
+    if (resource?.namespaced !== true) return [];
+    const isAt = (place: string): boolean => get(state, objectKey(nameOfResource(resource), place, name))?.metadata.uid === uid;
+    const isMisplaced = namespace === ''
+      || (!isAt(namespace) && list(state, resources.namespaces).some(({ metadata }) => isAt(metadata.name)));
+    const owner = `[${apiVersion}/${kind}, namespace: ${namespace}, name: ${name}, uid: ${uid}]`;
+    return isMisplaced ? warningOf(object, 'OwnerRefInvalidNamespace', `ownerRef ${owner} does not exist in namespace "${namespace}"`) : [];
+  });
 }
 
 function withoutOwners<T extends KubeObject>(

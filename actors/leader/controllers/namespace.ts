@@ -17,7 +17,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { nothing } from './controller.ts';
-import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from './controller.ts';
 
 export const namespaceController: ControllerDefinition = {
   name: 'namespace',
@@ -49,7 +49,7 @@ export function emptyNamespace(state: State, key: string, context: ReconcileCont
   // A timestamp far in the future comes from a wrong clock, and is not waited for.
   if (waitMs > 0 && waitMs <= 2 * limits.namespaceGraceMs) return { steps: [], requeueAfterMs: waitMs };
   const ops = deletions(state, namespace.metadata.name, context.nowWallMs).take(limits.collectedPerCommand).toArray();
-  if (ops.length > 0) return { steps: [{ ops }] };
+  if (ops.length > 0) return { steps: [{ ops, independent: true }, ...failureSteps(namespace, context)] };
   const content = objectsInNamespace(state, namespace.metadata.name);
   if (content.length === 0) return leave(namespace);
   // What is left waits for its grace or for somebody else's finalizer; each of its changes wakes this key.
@@ -60,6 +60,17 @@ export function emptyNamespace(state: State, key: string, context: ReconcileCont
   };
   if (sameContent(status, namespace.status)) return nothing;
   return { steps: [{ ops: [updateOp(resources.namespaces, namespace, { ...namespace, status })] }] };
+}
+
+/** Says in the namespace's status why its content can't be deleted. */
+function failureSteps(namespace: Namespace, { refusal, nowWallMs }: ReconcileContext): readonly Step[] {
+  if (refusal === null) return [];
+  const conditions = withCondition(namespace.status?.conditions, {
+    type: 'NamespaceDeletionContentFailure', status: 'True', reason: 'ContentDeletionFailed',
+    message: `Failed to delete all resource types, 1 remaining: ${refusal.message}`,
+  }, rfc3339(nowWallMs));
+  if (conditions === namespace.status?.conditions) return [];
+  return [{ ops: [updateOp(resources.namespaces, namespace, { ...namespace, status: { ...namespace.status, conditions } })] }];
 }
 
 /** Pods go first, so that none outlives the NetworkPolicy or configuration that it runs under. */

@@ -105,6 +105,8 @@ export function deletions(
     steps.push({
       ops: some.flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []),
       notes: some.map((pod) => noteOf(owner, 'SuccessfulDelete', describe(pod))),
+      independent: true,
+      refused: { ...noteOf(owner, 'FailedDelete', 'Error deleting: '), type: 'Warning' },
     });
   }
   return steps;

@@ -53,7 +53,7 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   const { resource } = splitKey(key as ObjectKey);
   const candidates = claimable<Pod>(state, resources.pods, set), near = candidates.filter(isActive);
   const claimed = claim(set, selectorOf(set), near, resources.pods);
-  const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops }] : [];
+  const steps: Step[] = claimed.ops.length > 0 ? [{ ops: claimed.ops, independent: true }] : [];
   const pods = claimed.own;
   const surplus = pods.length - (set.spec.replicas ?? 1);
   const backoffMs = surplus < 0 ? rejectionWaitMs(candidates.filter(controllerOf), context.nowWallMs) : 0;

@@ -16,6 +16,8 @@ import type { Change, Op } from '../../../cluster/state/types.ts';
 import { createRecorder } from '../../recorder.ts';
 import type { Recorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
+import { createWriter } from '../../writer.ts';
+import type { Writer } from '../../writer.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 import { bindOp, isForScheduler, preemptOp, schedulerName, unschedulableOp } from './bind.ts';
 import { concerns, noticeChanges, thereAlready } from './notice.ts';
@@ -74,7 +76,8 @@ export function createScheduler(services: PeerServices, term: Term): SchedulerAc
   const recorder = createRecorder(services, schedulerName);
   const view = createView(), profile = profileOf(services.schedulingPolicy);
   const send = (event: SchedulerEvent): void => actor.send(event);
-  const machine = schedulerMachine(services, createCycle(services, term, view, profile, recorder, send), view, profile);
+  const writer = createWriter(services, term, schedulerName, { manager: 'kube-scheduler', user: 'system:kube-scheduler' });
+  const machine = schedulerMachine(services, createCycle(services, term, view, profile, recorder, writer, send), view, profile);
   const actor = startRoot(machine, { id: 'scheduler', clock: services.clock });
   return {
     changes(changes) {
@@ -93,6 +96,7 @@ export function createScheduler(services: PeerServices, term: Term): SchedulerAc
     stop() {
       actor.stop();
       recorder.stop();
+      writer.stop();
     },
   };
 }
@@ -196,6 +200,7 @@ function createCycle(
   view: ClusterView,
   profile: Profile,
   recorder: Recorder,
+  writer: Writer,
   send: (event: SchedulerEvent) => void,
 ): Cycle {
   const podAt = (key: string): Pod | null => get<Pod>(services.state(), key as ObjectKey);
@@ -276,7 +281,7 @@ function createCycle(
     // Assume the reservations, or the next pod would pick the same volume.
     for (const op of refusal.ops) if (op.op === 'update') updateStorageView(view.storage, op.key, op.object);
     context.inFlight += 1;
-    services.submit(ops, term, (outcome) => send({ type: 'noted', refusal, outcome }));
+    writer.submit(ops, (outcome) => send({ type: 'noted', refusal, outcome }));
   }
 
   function submit(context: SchedulerContext, bindings: readonly Binding[], ops: readonly Op[]): void {
@@ -320,6 +325,8 @@ function createCycle(
     if (!outcome.ok) {
       refused(context, outcome);
       for (const op of ops) updateStorageView(view.storage, op.key, get(services.state(), op.key));
+      // Admission would refuse it again, so the pod waits for its next regular attempt.
+      if (outcome.refusal.reason === 'Forbidden') return recorder.event(pod, 'Warning', 'FailedScheduling', outcome.refusal.message, term);
       if (ops.length > 0) moveUp(context.queue, services.nowMs(), () => true);
       // Somebody who was to go has changed, and nobody went.
       if (victims.length > 0) moveOne(context.queue, key, services.nowMs());

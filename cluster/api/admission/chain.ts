@@ -61,23 +61,23 @@ export interface Admitted { readonly write: Admission; readonly object: KubeObje
 type Written = Admission & { readonly object: KubeObject };
 
 /** What the plug-ins make of the object that is written, or the refusal of one of them. */
-export function mutate(write: Written): Admitted | Problem {
-  const first = round(write, builtIn);
+export function mutate(write: Written, plugins: readonly Plugin[] = builtIn): Admitted | Problem {
+  const first = round(write, plugins);
   if (isProblem(first)) return first;
   const judged = round(first, policies), hooks = newRounds();
   if (isProblem(judged)) return judged;
-  const last = hooked(judged, first.object, hooks);
+  const last = hooked(judged, first.object, hooks, plugins);
   if (isProblem(last)) return last;
   const object = last.object === write.object ? write.object : classed(last.object);
   return { write: { ...last, object }, object };
 }
 
 /** After the webhooks; where they or the policies changed anything, the built-in plug-ins and they go on. */
-function hooked(write: Written, before: KubeObject, hooks: Rounds): Written | Problem {
+function hooked(write: Written, before: KubeObject, hooks: Rounds, plugins: readonly Plugin[]): Written | Problem {
   const object = mutatingWebhooks(write, write.object, hooks);
   if (isProblem(object)) return object;
   if (object === before) return write;
-  const again = round({ ...write, object }, builtIn);
+  const again = round({ ...write, object }, plugins);
   if (isProblem(again)) return again;
   const last = mutatingWebhooks(again, again.object, hooks);
   return isProblem(last) ? last : { ...again, object: last };
@@ -102,9 +102,9 @@ function classed(object: KubeObject): KubeObject {
 }
 
 /** Why the write is refused; null: it is not. */
-export function validate(given: Admission): Problem | null {
+export function validate(given: Admission, plugins: readonly Plugin[] = builtIn): Problem | null {
   const write: Admission = { ...given, named: true };
-  for (const plugin of [...builtIn, ...policies]) {
+  for (const plugin of [...plugins, ...policies]) {
     const refused = plugin.validate?.(write) ?? null;
     if (refused !== null) return refused;
   }

@@ -20,9 +20,12 @@ import { admission, mutate, validate } from './chain.ts';
 import type { Writing } from '../model/writing.ts';
 
 /** A controller as Kubernetes knows it: `replicaset-controller`. */
-export const controllerUser = (name: string): UserInfo => ({
-  name: `system:serviceaccount:kube-system:${name}`,
-  groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
+export const controllerUser = (name: string): UserInfo => userNamed(`system:serviceaccount:kube-system:${name}`);
+
+export const userNamed = (name: string): UserInfo => ({
+  name,
+  groups: name.startsWith('system:serviceaccount:')
+    ? ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'] : ['system:authenticated'],
 });
 
 /** `answers`: of webhooks, as far as they are known; without it none is asked. */
@@ -45,12 +48,10 @@ export function admitOwn<T extends KubeObject>(
 }
 
 function writingOf(
-  state: State, resource: Resource, { metadata }: KubeObject, user: UserInfo,
+  state: State, resource: Resource, object: KubeObject, user: UserInfo,
   { nowWallMs, answers }: OwnContext,
 ): Writing {
-  const { group, version, resource: plural } = resource, namespace = metadata.namespace ?? '';
-  const root = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
-  const path = `${root}${namespace === '' ? '' : `/namespaces/${namespace}`}/${plural}`;
+  const { metadata } = object;
   let reviews = 0;
   // Each review has a uid of its own, and the same one when all is gone through again.
   const reviewUid = (): string =>
@@ -60,6 +61,16 @@ function writingOf(
     nowWallMs, uid: reviewUid, suffix: () => metadata.name.slice(-5),
     peer: { ready: true, notReadyReason: '', serverAddress: '' },
   };
+  return internalWriting(state, resource, object, user, context);
+}
+
+/** The request by which a client would create this object. */
+export function internalWriting(
+  state: State, resource: Resource, { metadata }: KubeObject, user: UserInfo, context: ApiContext,
+): Writing {
+  const { group, version, resource: plural } = resource, namespace = metadata.namespace ?? '';
+  const root = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
+  const path = `${root}${namespace === '' ? '' : `/namespaces/${namespace}`}/${plural}`;
   return {
     request: {
       id: requestId(metadata.uid), method: 'POST', path, query: '', headers: {}, body: null, user,

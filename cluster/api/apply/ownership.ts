@@ -2,17 +2,15 @@
 //
 // What always holds: an update takes what it changes from everyone; an apply takes what it changes only by
 // force, else it is refused and names who owns it; what an applier applied before and now leaves out goes, if
-// nobody else owns it. What Shoal's own controllers and kubelets write goes by no API and has no owner: they
-// leave managedFields as they are. So a client that applies to a field that one of them set meets no conflict
-// and owns the field from then on; a field that a client owns stays the client's when one of them changes it,
-// and its next apply sets it back without a word, where Kubernetes would have named a conflict with its
-// controller; and an apply removes nothing that they alone have set. An object that such an actor made has no
+// nobody else owns it. Controllers, the scheduler and kubelets own what they change (`internal/ownership.ts`).
+// An object that they created has no
 // managedFields: as in Kubernetes, updates leave it without, and its first apply gives all that there is to
 // `before-first-apply`.
 // Source: structured-merge-diff, merge (Update, Apply, prune), and apimachinery util/managedfields (strip,
 // skip, last-applied), by what they do.
 
 import type { Schema } from '../model/resource.ts';
+import { at } from '../../objects/fields.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import { compare, fieldsOf } from './compare.ts';
 import type { Comparison } from './compare.ts';
@@ -108,8 +106,12 @@ function without(managers: Managers, identity: string): Managers {
 
 /** All that an object without managers has belongs to a manager of its own before the first apply. */
 function tracked({ live, managers, writer, part }: Application): Managers {
-  if (managers.size > 0 || live === undefined) return managers;
-  return afterUpdate(undefined, live, managers, { ...writer, manager: 'before-first-apply' }, part);
+  if (live === undefined) return managers;
+  if (managers.size === 0) return afterUpdate(undefined, live, managers, { ...writer, manager: 'before-first-apply' }, part);
+  // Kubelets record their ownership of a pod's status only once it has a manager, so the first apply catches up.
+  const isReported = writer.subresource === 'status' && writer.apiVersion === 'v1' && at(live, 'status.startTime') !== undefined;
+  if (!isReported || managers.values().some(({ subresource }) => subresource === 'status')) return managers;
+  return afterUpdate(undefined, live, managers, { ...writer, manager: 'kubelet' }, part);
 }
 
 function conflictsWith(managers: Managers, written: Fields, except: string): readonly Conflict[] {

@@ -33,12 +33,16 @@ export function scaledBy(
   writing: Writing, old: KubeObject, scaled: KubeObject, asked: WriteOptions,
 ): KubeObject {
   const owners = ownersAfter(writing, old, scaled, { by: 'change', asked, sent: undefined });
-  const known = managersOf(writing, old);
+  return withOwners(scaled, old, withoutScaleTimes(owners, managersOf(writing, old)));
+}
+
+/** `known`: the managers before the write. */
+export function withoutScaleTimes(owners: Managers, known: Managers): Managers {
   const entries = [...owners].map(([identity, entry]) => {
     const stays = known.get(identity) === entry || entry.subresource !== 'scale';
     return [identity, stays ? entry : withoutTime(entry)] as const;
   });
-  return withOwners(scaled, old, new Map(entries));
+  return new Map(entries);
 }
 
 function withoutTime({ time: _, ...entry }: Managed): Managed { return entry; }

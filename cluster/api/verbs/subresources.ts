@@ -99,7 +99,7 @@ function scaleByApply(writing: Writing, old: KubeObject | null): ApiResult | Pro
 }
 
 /** The whole must be valid as it is scaled; admission sees the Scale, not what is scaled. */
-function scaleWarnings(
+export function scaleWarnings(
   writing: Writing, old: KubeObject, object: KubeObject, dryRun: boolean,
 ): readonly string[] | Problem {
   const { resource, name } = writing.route, causes = resource.validate(object, old);

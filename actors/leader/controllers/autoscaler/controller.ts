@@ -98,7 +98,8 @@ function evaluate(
   const scaled = ableToScale('SucceededRescale', `the HPA controller was able to update the target scale to ${replicas}`);
   const { steps } = writeStatus(autoscaler, { ...counts, lastScaleTime }, [scaled, ...conditions], context);
   const note = noteOf(autoscaler, 'SuccessfulRescale', `New size: ${replicas}; reason: ${decision.why}`);
-  return { steps: [{ ops: [op, ...steps.flatMap(({ ops }) => ops)], notes: [note] }] };
+  const refused = warningOf(autoscaler, 'FailedRescale', `New size: ${replicas}; reason: ${decision.why}; error: `);
+  return { steps: [{ ops: [op, ...steps.flatMap(({ ops }) => ops)], notes: [note], refused }] };
 }
 
 /** The readings, or what to wait for first. */

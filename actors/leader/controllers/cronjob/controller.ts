@@ -76,8 +76,9 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
   // Where a quota refuses the next Job, the old ones go all the same, and make room for it.
   const old = deletionOf(cron, surplusOf(cron, jobs), context);
   const steps: Step[] = [
-    ...ops.length === 0 ? [] : [{ ops: [...ops, ...going.ops], notes, refused: refused(cron) }],
-    ...old.ops.length === 0 ? [] : [old],
+    // Quotas are charged in the order of the operations, so the replaced Job comes first.
+    ...ops.length === 0 ? [] : [{ ops: [...going.ops, ...ops], notes, refused: refused(cron) }],
+    ...old.ops.length === 0 ? [] : [{ ...old, independent: true }],
     ...denied === undefined ? [] : [{ ops: [], denied, refused: refused(cron) }],
   ];
   if (cronZone(cron.spec.timeZone) === null) {

@@ -5,11 +5,12 @@
 // what the Deployment says of it. What always holds: old and new pods are counted from the ReplicaSets'
 // status, which only their own controller writes.
 
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import {
-  controllerOf, createOp, deleteOp, keyOf, newborn, ownerReference, resources, updateOp,
+  controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Deployment, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
@@ -19,6 +20,7 @@ import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { claim } from '../claim.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { nothing } from '../controller.ts';
+import { separateSteps, warningOf } from '../steps.ts';
 import {
   countedStatus, deadlineInMs, hasDeadline, isComplete, rolloutStatus, withStamped, withStatus,
 } from './status.ts';
@@ -216,13 +218,14 @@ function conclude(
       notes.push(scalingNote(deployment, set.metadata.name, replicasOf(set), replicas));
     }
   }
-  for (const set of forgotten) ops.push(deleteOp(resources.replicaSets, set));
+  const pruning = separateSteps(forgotten.flatMap((set) => deletion(resources.replicaSets, set, context) ?? []));
   const status = kind === 'counted'
     ? countedStatus(deployment, all, newSet, context.nowWallMs)
     : rolloutStatus(deployment, all, newSet, context.nowWallMs);
   const next = withStatus(deployment, status);
   if (next !== null) ops.push(updateOp(resources.deployments, deployment, next));
-  if (ops.length > 0) return { steps: [{ ops, notes }] };
+  if (ops.length > 0) return { steps: [{ ops, notes }, ...pruning] };
+  if (pruning.length > 0) return { steps: pruning };
   const requeueAfterMs = kind === 'counted' ? null : deadlineInMs(deployment, status, context.nowWallMs);
   return requeueAfterMs === null ? nothing : { steps: [], requeueAfterMs: Math.max(1_000, requeueAfterMs) };
 }
@@ -313,7 +316,8 @@ function createNewSet(state: State, rollout: Rollout, context: ReconcileContext)
     createOp(resources.replicaSets, set),
     ...(next === null ? [] : [updateOp(resources.deployments, deployment, next)]),
   ];
-  return { steps: [{ ops, notes }] };
+  const refused = warningOf(deployment, 'ReplicaSetCreateError', `Failed to create new replica set "${setName}": `);
+  return { steps: [{ ops, notes, refused }] };
 }
 
 /** Makes the current set the newest revision, and the Deployment say so; null if it does already. */

@@ -58,5 +58,5 @@ function release(state: State, key: string): Reconciliation {
   const ops = list<Pod>(state, resources.pods, key.slice(keyOf('').length))
     .filter((pod) => isStranded(state, pod)).slice(0, limits.podsPerCommandMax)
     .flatMap((pod) => withoutFinalizer(resources.pods, pod, trackingFinalizer) ?? []);
-  return ops.length === 0 ? nothing : { steps: [{ ops }] };
+  return ops.length === 0 ? nothing : { steps: [{ ops, independent: true }] };
 }
