@@ -237,7 +237,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       }
       const rendered = pending.render(outcome);
       if (typeof rendered !== 'string') respond(incoming.id, rendered);
-      else if (rendered === 'more') evaluate(incoming, 'fresh', think(incoming.id));
+      else if (rendered === 'more') evaluate({ ...incoming, progress: pending.progress }, 'fresh', think(incoming.id));
       else if (one.races < (pending.beaten === undefined ? limits.patchRetriesMax : limits.conflictRetriesMax)) {
         one.renew();
         contention.enqueue(incoming.id, ops[0]?.key ?? '', () => evaluate(incoming, 'fresh', one));

@@ -21,6 +21,8 @@ export interface UserInfo {
 }
 
 export interface ApiRequest {
+  /** Set by the peer when it continues a request that takes several commands. */
+  readonly progress?: Progress | undefined;
   readonly id: RequestId;
   /** GET, POST, PUT, PATCH, DELETE, HEAD; upper case. */
   readonly method: string;
@@ -146,7 +148,12 @@ export interface PendingCommand {
   readonly render: (outcome: Outcome) => ApiResponse | 'retry' | 'more';
   /** The answer once it has lost too many races; a conflict, where there is none. */
   readonly beaten?: ApiResponse;
+  /** After `more`, the request is evaluated with this. */
+  readonly progress?: Progress;
 }
+
+/** How far the deletion of a collection has come: `done` of the `objects` that it picked at `revision`. */
+export interface Progress { readonly objects: readonly KubeObject[]; readonly revision: Revision; readonly done: number }
 
 /** A watch that was accepted. The peer sends `headers`, then each event that `next` yields. */
 /** A value that an object must have to be let through: `what` says of which label or field. */

@@ -326,7 +326,7 @@ function createWorker(
     context.inFlight += 1;
     steps.forEach(({ ops, denied, independent }, step) => {
       const settled = (outcome: SubmitOutcome): void => send({ type: 'outcome', key, step, outcome });
-      if (denied === undefined) writer.submit(ops, settled, independent);
+      if (denied === undefined) writer.submit(key in context.refusals ? deletionsFirst(ops) : ops, settled, independent);
       else settled(refusalOf(denied));
     });
   }
@@ -384,6 +384,10 @@ function createWorker(
     },
   };
 }
+
+/** Quotas are charged in the order of the operations, so after a refusal a command frees what it replaces first. */
+const deletionsFirst = (ops: readonly Op[]): readonly Op[] =>
+  ops.toSorted((a, b) => Number(b.op === 'delete') - Number(a.op === 'delete'));
 
 const alphabet = 'bcdfghjklmnpqrstvwxz2456789';
 

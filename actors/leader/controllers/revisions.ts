@@ -1,12 +1,15 @@
 // The template history of a StatefulSet or DaemonSet, in the form that `kubectl rollout history` and `undo` read.
 
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
+import { spelledLike } from '../../../cluster/api/write/quantities.ts';
 import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
+import { at } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { controllerOf, createOp, keyOf, newborn, ownerReference, updateOp } from '../../../cluster/objects/objects.ts';
+import type { PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/workloads.ts';
 import type { ControllerRevision, Revisioned } from '../../../cluster/objects/workloads.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -15,7 +18,7 @@ import { claim } from './claim.ts';
 import { nothing } from './controller.ts';
 import type { ReconcileContext, Reconciliation, Step } from './controller.ts';
 import { separateSteps, warningOf } from './steps.ts';
-import { templateHash } from './deployment/history.ts';
+import { templateHash, templateSchema } from './deployment/history.ts';
 
 export interface History {
   /** Oldest first. */
@@ -37,7 +40,7 @@ export function syncHistory(
 
   const all = own.toSorted((a, b) => (a.revision ?? 0) - (b.revision ?? 0));
   const nextNumber = (all.at(-1)?.revision ?? 0) + 1;
-  const latest = all.findLast((one) => sameContent(one.data, patchOf(owner)));
+  const latest = all.findLast((one) => holdsTemplate(one, owner));
   if (latest !== undefined) {
     if (latest === all.at(-1)) return { all, latest };
     // A rollback reuses the old revision under a new number.
@@ -54,7 +57,12 @@ export function syncHistory(
   return { steps: [{ ops: [updateOp(resource, owner, { ...owner, status })] }] };
 }
 
-const patchOf = (owner: Revisioned): unknown => ({ spec: { template: { $patch: 'replace', ...owner.spec.template } } });
+const patchOf = (template: PodTemplateSpec): unknown => ({ spec: { template: { $patch: 'replace', ...template } } });
+
+function holdsTemplate({ data }: ControllerRevision, { spec: { template } }: Revisioned): boolean {
+  const respelled = spelledLike(template, at(data, 'spec.template'), templateSchema);
+  return sameContent(data, patchOf(respelled));
+}
 
 function newRevision(
   owner: Revisioned, number: number, hashLabel: string, context: ReconcileContext,
@@ -69,7 +77,7 @@ function newRevision(
     ownerReferences: [ownerReference(owner)],
   };
   // kubectl finds the current revision by comparing bytes with Go's encoding, which sorts the keys.
-  const data: unknown = JSON.parse(canonicalText(patchOf(owner)));
+  const data: unknown = JSON.parse(canonicalText(patchOf(owner.spec.template)));
   return newborn(
     { apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, revision: number, data },
     { uid: context.newUid(), nowWallMs: context.nowWallMs },

@@ -1,9 +1,9 @@
 // JSONPath as printer columns, scale and selectable fields use it: `.a.b`, `['a.b']`, `[0]`, `[-1]`, `[1:3]`,
-// `[*]`, `..a` and filters such as `[?(@.type=="Ready")]`.
+// `[]`, `[0:4:2]`, `[0,2]`, `[*]`, `..a` and filters such as `[?(@.type=="Ready")]`.
 //
 // What always holds: a path is read in time linear in its length, and gives at most `pathResultsMax` values.
 // Source: Kubernetes, "JSONPath Support", and client-go util/jsonpath; of it, what one value of one object is
-// found by: no ranges over several paths, no unions.
+// found by: no ranges over several paths.
 
 import { limits } from '../../limits.ts';
 import { isObject } from '../../objects/json.ts';
@@ -14,7 +14,8 @@ export type JsonPath = readonly PathStep[];
 type PathStep =
   | { readonly step: 'field'; readonly name: string }
   | { readonly step: 'index'; readonly at: number }
-  | { readonly step: 'slice'; readonly from: number | null; readonly to: number | null }
+  | { readonly step: 'slice'; readonly from: number | null; readonly to: number | null; readonly stride: number }
+  | { readonly step: 'union'; readonly of: readonly PathStep[] }
   | { readonly step: 'all' }
   | { readonly step: 'descend' }
   | { readonly step: 'filter'; readonly left: Operand; readonly operator: string; readonly right: Operand };
@@ -83,22 +84,34 @@ function readBracket(reading: Reading): PathStep | null {
   const { text } = reading;
   reading.at += 1;
   if (text.startsWith('?(', reading.at)) return readFilter(reading);
+  const of: PathStep[] = [];
+  do {
+    skipSpace(reading);
+    const step = readSubscript(reading);
+    if (step === null) return null;
+    of.push(step);
+    skipSpace(reading);
+  } while (take(reading, ','));
+  if (!take(reading, ']')) return null;
+  return of.length > 1 ? { step: 'union', of } : of[0] ?? null;
+}
+
+const subscript = /\*|(-?\d{1,9})?(:(-?\d{1,9})?(?::([1-9]\d{0,8})?)?)?/y;
+
+function readSubscript(reading: Reading): PathStep | null {
+  const { text } = reading;
   if (text[reading.at] === "'" || text[reading.at] === '"') {
     const name = readQuoted(reading);
-    return name === null || !take(reading, ']') ? null : { step: 'field', name };
+    return name === null ? null : { step: 'field', name };
   }
-  const end = text.indexOf(']', reading.at);
-  if (end < 0) return null;
-  const inner = text.slice(reading.at, end).trim();
-  reading.at = end + 1;
-  if (inner === '*') return { step: 'all' };
-  if (/^-?\d{1,9}$/.test(inner)) return { step: 'index', at: Number(inner) };
-  const [, from, to] = /^(-?\d{1,9})?:(-?\d{1,9})?$/.exec(inner) ?? [null];
-  if (from === undefined && to === undefined && inner !== ':') return null;
-  return {
-    step: 'slice', from: from === undefined || from === null ? null : Number(from),
-    to: to === undefined ? null : Number(to),
-  };
+  subscript.lastIndex = reading.at;
+  const [whole = '', from, range, to, stride = '1'] = subscript.exec(text) ?? [];
+  reading.at += whole.length;
+  if (whole === '*') return { step: 'all' };
+  // Empty brackets mean the first item.
+  if (range === undefined) return { step: 'index', at: Number(from ?? 0) };
+  const bound = (digits: string | undefined): number | null => digits === undefined ? null : Number(digits);
+  return { step: 'slice', from: bound(from), to: bound(to), stride: Number(stride) };
 }
 
 function take(reading: Reading, what: string): boolean {
@@ -168,7 +181,8 @@ function next(step: PathStep, value: Json): readonly Json[] {
       const found = items.at(step.at);
       return found === undefined ? [] : [found];
     }
-    case 'slice': return items.slice(step.from ?? 0, step.to ?? items.length);
+    case 'slice': return items.slice(step.from ?? 0, step.to ?? items.length).filter((_, at) => at % step.stride === 0);
+    case 'union': return step.of.values().flatMap((each) => next(each, value)).take(limits.pathResultsMax).toArray();
     case 'all': return isObject(value) ? Object.keys(value).sort().map((name) => value[name] ?? null) : items;
     case 'descend': return descendants(value);
     case 'filter': return items.filter((item) => holds(step, item));

@@ -17,7 +17,6 @@ import type {
   CustomNames, CustomResourceDefinition, CustomVersion, JsonSchema, PrinterColumn, ScalePaths,
 } from './definition.ts';
 import { approvalOf } from './approval.ts';
-import { parsePath } from './jsonpath.ts';
 import { defaultErrors, schemaErrors } from './rules.ts';
 import { selectableErrors } from './selectable.ts';
 import { structuralCauses } from './structural.ts';
@@ -202,10 +201,8 @@ function columnErrors(errors: Errors, column: PrinterColumn, path: string): void
     invalid(errors, `${path}.format`, format, `must be one of ${columnFormats.join(',')}`);
   }
   if (jsonPath === '') required(errors, `${path}.JSONPath`);
-  else if (simplePath(errors, jsonPath, `${path}.JSONPath`) && parsePath(jsonPath) === null) {
-    invalid(errors, `${path}.JSONPath`, jsonPath,
-      `unrecognized column definition ${JSON.stringify(jsonPath)}`);
-  }
+  // As in Kubernetes, a path that can't be parsed costs its column, not the whole definition.
+  else simplePath(errors, jsonPath, `${path}.JSONPath`);
 }
 
 // ── names, stored versions, conversion, approval ─────────────────────────────────────────────────────────

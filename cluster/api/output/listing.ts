@@ -41,10 +41,10 @@ export const placeOf = ({ metadata }: KubeObject): string => `${metadata.namespa
 
 /** A list of all of these, which are not kept in the state. */
 export function listOf(
-  objects: readonly KubeObject[], resource: Resource, form: Form, nowWallMs: number,
+  objects: readonly KubeObject[], resource: Resource, form: Form, nowWallMs: number, meta: ListMeta = {},
 ): ApiResponse {
   return listResponse({
-    objects, then: new Map(), after: '', filter: null, size: Infinity, meta: () => ({}), resource, form,
+    objects, then: new Map(), after: '', filter: null, size: Infinity, meta: () => meta, resource, form,
     nowWallMs, lasts: false,
   });
 }

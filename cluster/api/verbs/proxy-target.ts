@@ -3,6 +3,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { resources, serviceNameLabel } from '../../objects/objects.ts';
+import { isEnded } from '../../objects/pod-state.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../objects/types.ts';
 import type { Address } from '../../protocol/call.ts';
 import { badRequest, problem } from '../../protocol/status.ts';
@@ -26,7 +27,10 @@ export function parseProxyTarget(text: string): ProxyTarget | null {
   return { secure: scheme === 'https', name, port };
 }
 
-export function podBackends({ spec, status }: Pod, { secure, name, port }: ProxyTarget): Backends {
+export function podBackends(pod: Pod, { secure, name, port }: ProxyTarget): Backends {
+  // A finished pod still reports its address, which may belong to another namespace's pod by now.
+  if (isEnded(pod)) return badRequest(`pod "${name}" has finished and no longer has an address`);
+  const { spec, status } = pod;
   const declared = spec.containers.flatMap(({ ports = [] }) => ports);
   const number = port === '' ? declared[0]?.containerPort ?? (secure ? 443 : 80)
     : portNumber(port) ?? declared.find((each) => each.name === port)?.containerPort;
@@ -55,7 +59,8 @@ export function serviceBackends({ metadata, spec }: Service, { name, port }: Pro
     if (slice.metadata.labels?.[serviceNameLabel] !== name || targetPort === undefined) continue;
     for (const { addresses, conditions, targetRef } of slice.endpoints ?? []) {
       if (conditions?.ready === false || targetRef?.name === undefined || !/^[a-z\d.-]+$/.test(targetRef.name)) continue;
-      const host = get<Pod>(state, objectKey(resources.pods, namespace, targetRef.name))?.status?.podIP;
+      const pod = get<Pod>(state, objectKey(resources.pods, namespace, targetRef.name));
+      const host = pod === null || isEnded(pod) ? undefined : pod.status?.podIP;
       if (host !== undefined && addresses.includes(host)) backends.push({ host, port: targetPort });
     }
   }

@@ -16,11 +16,14 @@ import type { Callout } from '../../protocol/call.ts';
 import { deletion, foregroundFinalizer } from './deletion.ts';
 import type { Propagation } from './deletion.ts';
 import { jsonOnce } from '../../objects/encoded.ts';
+import { keyOf } from '../../objects/objects.ts';
+import { listOf } from '../output/listing.ts';
 import { respond } from '../output/output.ts';
 import { wholeNumber } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { filterOf } from './read.ts';
-import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
+import { wholeBody } from '../../protocol/request.ts';
+import type { ApiResponse, ApiResult, Progress } from '../../protocol/request.ts';
 import {
   badRequest, conflict, forbidden, fromRefusal, invalid, isProblem, notFound, problemResponse, success,
 } from '../../protocol/status.ts';
@@ -121,18 +124,22 @@ function deleted(writing: Writing, old: KubeObject, { dryRun }: DeleteOptions): 
 }
 
 /**
- * Deletes what the selectors pick, a bounded number at a time: after each command the request is evaluated
- * again, until nothing is left that is not on its way out.
+ * Deletes what the selectors picked when the request arrived, a bounded number at a time: after each command the
+ * request is evaluated again. The answer lists those objects, so that clients can wait until they are gone.
  */
 export function deleteCollection(writing: Writing): ApiResult | Problem {
-  const { route, state, query, form } = writing, { resource } = route, options = optionsOf(writing);
+  const { request, route, state, query } = writing, { resource } = route, options = optionsOf(writing);
   if (isProblem(options)) return options;
   const filter = filterOf(query, resource);
   if (isProblem(filter)) return filter;
+  const isPicked = (object: KubeObject): boolean => filter(object) && preconditionProblem(writing, object, options) === null;
+  const progress = request.progress
+    ?? { objects: list(state, route.resourceName, route.namespace).filter(isPicked), revision: state.revision, done: 0 };
   const ops: Op[] = [], wanted: Callout[] = [];
-  let bytes = 0, more = false;
-  for (const object of list(state, route.resourceName, route.namespace)) {
-    if (!filter(object) || preconditionProblem(writing, object, options) !== null) continue;
+  let bytes = 0, { done } = progress;
+  for (; done < progress.objects.length; done += 1) {
+    const picked = progress.objects[done] as KubeObject, object = get(state, keyOf(route.resourceName, picked));
+    if (object === null || object.metadata.uid !== picked.metadata.uid || !isPicked(object)) continue;
     const refused = validate(deleted(writing, object, options));
     if (isWanted(refused)) wanted.push(...refused.calls);
     else if (refused !== null) return refused;
@@ -140,21 +147,18 @@ export function deleteCollection(writing: Writing): ApiResult | Problem {
     if (op === null) continue;
     bytes += op.key.length + (op.op === 'update' ? jsonOnce(op.object).length : 0);
     // A third: so many bytes UTF-8 may make of a character.
-    const full = ops.length >= limits.deletionsPerCommandMax || bytes > limits.objectBytesMax / 3;
-    more = full && ops.length > 0;
-    if (more) break;
+    if (ops.length >= limits.deletionsPerCommandMax || (ops.length > 0 && bytes > limits.objectBytesMax / 3)) break;
     ops.push(op);
   }
   if (wanted.length > 0) return new Wanted(wanted);
-  const { group, resource: kind } = resource;
-  const done = respond(200, JSON.stringify(success({ ...group === '' ? {} : { group }, kind })), form,
-    orphanWarnings(writing, options));
-  if (ops.length === 0 || options.dryRun) return answered(done);
+  if (ops.length === 0 || options.dryRun) return answered(collectionResponse(writing, progress, options));
+  const response = done < progress.objects.length ? 'more' : collectionResponse(writing, progress, options);
   return {
     type: 'command', ops,
     pending: {
+      progress: { ...progress, done },
       render(outcome) {
-        if (outcome.ok) return more ? 'more' : done;
+        if (outcome.ok) return response;
         // One of them changed or went meanwhile: look again at what is left.
         const { reason } = outcome.refusal;
         if (reason === 'Conflict' || reason === 'NotFound') return 'retry';
@@ -162,6 +166,14 @@ export function deleteCollection(writing: Writing): ApiResult | Problem {
       },
     },
   };
+}
+
+function collectionResponse(writing: Writing, { objects, revision }: Progress, options: DeleteOptions): ApiResponse {
+  const { route: { resource }, form, context: { nowWallMs } } = writing;
+  const listed = listOf(objects, resource, form, nowWallMs, { resourceVersion: String(revision) });
+  // A conversion webhook can only be asked while the request is evaluated, not while the answer is sent.
+  return resource.conversion === undefined ? { ...listed, headers: respond(200, '', form, orphanWarnings(writing, options)).headers }
+    : { status: listed.status, headers: listed.headers, body: wholeBody(listed) };
 }
 
 function deletionOf({ route, context }: Writing, object: KubeObject, options: DeleteOptions): Op | null {

@@ -10,7 +10,7 @@ import { keepingTimes, ownedBy, ownersAfter, sentOwners } from '../apply/owners.
 import type { Owning } from '../apply/owners.ts';
 import { isTooDeep, mediaType, parseBody } from '../decoding/body.ts';
 import { createDecoded, createDenied } from './create.ts';
-import { metadataOf, updatedMetadata, validateMetadata, withGeneration } from '../write/metadata.ts';
+import { comparable, metadataOf, updatedMetadata, validateMetadata, withGeneration } from '../write/metadata.ts';
 import { nodeLease } from './nodelease.ts';
 import { isPatchRefusal, jsonPatch, refuse } from '../patch/json.ts';
 import type { PatchRefusal } from '../patch/json.ts';
@@ -236,10 +236,9 @@ export function replaceObject(
   const writer = { route, user: request.user, state };
   const denied = escalation(writer, object, old) ?? signerProblem(writer, object, old);
   if (denied !== null) return denied;
-  const causes = causesOf(object, old, resource, subresource);
-  // A default that is newer than the stored object doesn't count as changing an immutable field.
-  if (causes.length > 0 && causesOf(object, resource.defaults(old), resource, subresource).length > 0) {
-    return invalid(resource, name, causes);
+  if (causesOf(object, old, resource, subresource).length > 0) {
+    const causes = causesOf(object, comparable(old, object, resource), resource, subresource);
+    if (causes.length > 0) return invalid(resource, name, causes);
   }
   const refused = validate(admitted.write);
   if (refused !== null) return refused;

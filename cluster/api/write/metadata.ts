@@ -11,6 +11,7 @@ import type { Errors } from '../resources/validate.ts';
 import type { KubeObject, ObjectMeta, StatusCause } from '../../objects/types.ts';
 import type { JsonObject } from '../../objects/json.ts';
 import { validateFencing } from '../resources/fencing.ts';
+import { spelledLike } from './quantities.ts';
 
 /** Finalizers that need no domain before their name. */
 const standardFinalizers = ['orphan', 'foregroundDeletion', 'kubernetes'];
@@ -121,10 +122,13 @@ export function withGeneration<T extends KubeObject>(object: T, old: KubeObject,
   const before = old.metadata.deletionTimestamp, now = object.metadata.deletionTimestamp;
   const begins = now !== undefined && before === undefined;
   const matches = (other: KubeObject): boolean => sameJson(desired(object, resource), desired(other, resource));
-  // A default that is newer than the stored object is no change.
-  if (!begins && (matches(old) || matches(resource.defaults(old)))) return object;
+  if (!begins && (matches(old) || matches(comparable(old, object, resource)))) return object;
   return { ...object, metadata: { ...object.metadata, generation: (old.metadata.generation ?? 0) + 1 } };
 }
+
+/** The stored object as an update is compared with it: neither a newer default nor a quantity's spelling is a change. */
+export const comparable = (old: KubeObject, object: KubeObject, resource: Resource): KubeObject =>
+  spelledLike(resource.defaults(old), object, resource.schema);
 
 /** A status that has no writer of its own counts as any other field. */
 function desired(object: KubeObject, { subresources, custom }: Resource): unknown {

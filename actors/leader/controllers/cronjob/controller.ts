@@ -72,6 +72,8 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
     ...made === undefined ? [] : [createOp(resources.jobs, made)],
   ];
   const going = deletionOf(cron, jobs.filter(({ metadata }) => isReplaced(metadata)), context);
+  // A finalizer keeps the replaced Job, and its share of a quota, until some time after its deletion.
+  if (context.refusal !== null && going.ops.length > 0) return { steps: [{ ...going, refused: refused(cron) }] };
   const notes = [...known.notes, ...going.notes, ...start.notes];
   // Where a quota refuses the next Job, the old ones go all the same, and make room for it.
   const old = deletionOf(cron, surplusOf(cron, jobs), context);

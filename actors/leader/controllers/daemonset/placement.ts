@@ -1,5 +1,6 @@
 // Where a DaemonSet's pods belong, and how each is tied to its node.
 
+import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { matchesNodeAffinity } from '../../../../cluster/objects/node-affinity.ts';
 import type { NodeAffinity } from '../../../../cluster/objects/placement-types.ts';
 import { compareRanks } from '../../../../cluster/objects/pod-state.ts';
@@ -18,6 +19,8 @@ export interface Slot {
   readonly wanted: boolean;
   /** A pod that is already there may stay. NoSchedule taints only keep new pods away. */
   readonly allowed: boolean;
+  /** The node is unreachable or not ready, so an update doesn't wait for it. */
+  readonly down?: boolean;
   readonly pods: readonly Pod[];
 }
 
@@ -39,7 +42,10 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
     const here = podsByNode.get(name) ?? [];
     podsByNode.delete(name);
     const canRun = runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null;
-    return { node: name, allowed, wanted: allowed && canRun && !effects.includes('NoSchedule'), pods: here };
+    const ready = conditionOf(node.status?.conditions, 'Ready')?.status ?? 'True';
+    // Whatever the pods tolerate, an unreachable node can neither start nor stop one.
+    const wanted = allowed && canRun && !effects.includes('NoSchedule') && ready !== 'Unknown';
+    return { node: name, allowed, wanted, down: ready !== 'True', pods: here };
   });
   const ofDeletedNodes = [...podsByNode].map(([node, left]) => ({ node, wanted: false, allowed: false, pods: left }));
   return [...slots, ...ofDeletedNodes];

@@ -39,6 +39,11 @@ export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string
       ...active.filter((pod) => pod !== old && pod !== fresh),
       ...slot.pods.filter((pod) => isEnded(pod) && recreationWaitMs(set, pod, nowWallMs) === 0),
     );
+    if (slot.down === true) {
+      // The update may be what repairs a node that isn't ready, and replacing a broken pod costs no availability.
+      if (slot.wanted && type !== 'OnDelete' && old !== undefined && !available(old)) plan.remove.push(old);
+      continue;
+    }
     // A node that can't get a new pod keeps its old one, and doesn't hold up the others.
     if (slot.wanted || (old !== undefined && fresh !== undefined)) pairs.push({ slot, old, fresh });
   }

@@ -1,11 +1,14 @@
 // A Deployment's revisions: which ReplicaSet carries which template, their numbers, and which are forgotten.
 // Source: Kubernetes, "Deployments: Rolling Back", "Clean up Policy", and pkg/controller/deployment/util.
-// What always holds: two templates are the same when they differ in the pod-template-hash label at most.
+// What always holds: two templates are the same when they differ in the pod-template-hash label, or in how a
+// quantity is spelled.
 
 import type { Deployment, ObjectMeta, PodTemplateSpec, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import { parseTime } from '../../../../cluster/objects/time.ts';
 import { hashText } from '../../../../cluster/random.ts';
-import { canonicalText } from '../../../../cluster/canonical.ts';
+import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
+import { schemaOf } from '../../../../cluster/api/kinds/schema.ts';
+import { spelledLike } from '../../../../cluster/api/write/quantities.ts';
 
 export const hashLabel = 'pod-template-hash';
 export const revisionAnnotation = 'deployment.kubernetes.io/revision';
@@ -32,8 +35,10 @@ export function templateHash(template: PodTemplateSpec, collisionCount: number):
   return text;
 }
 
+export const templateSchema = schemaOf('io.k8s.api.core.v1.PodTemplateSpec');
+
 export function sameTemplate(a: PodTemplateSpec, b: PodTemplateSpec): boolean {
-  return canonicalText(withoutHash(a)) === canonicalText(withoutHash(b));
+  return sameContent(spelledLike(withoutHash(a), b, templateSchema), withoutHash(b));
 }
 
 function withoutHash(template: PodTemplateSpec): PodTemplateSpec {
@@ -56,7 +61,11 @@ export function byAge(sets: readonly ReplicaSet[]): readonly ReplicaSet[] {
 
 /** The ReplicaSet that carries the Deployment's template now; the oldest, should there be several. */
 export function findNewSet(deployment: Deployment, sets: readonly ReplicaSet[]): ReplicaSet | null {
-  return byAge(sets).find((set) => sameTemplate(set.spec.template, deployment.spec.template)) ?? null;
+  const matching = byAge(sets).filter((set) => sameTemplate(set.spec.template, deployment.spec.template));
+  if (matching.length < 2) return matching[0] ?? null;
+  // Earlier releases made a revision for each spelling of a quantity. Going back to the oldest would be a rollout.
+  const latest = matching.reduce((a, b) => exactRevisionOf(b) > exactRevisionOf(a) ? b : a);
+  return matching.find((set) => sameContent(withoutHash(set.spec.template), withoutHash(latest.spec.template))) ?? latest;
 }
 
 /** Revisions are 64-bit integers, which a number can't hold. */

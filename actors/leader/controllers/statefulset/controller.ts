@@ -89,7 +89,7 @@ function podSteps(
   return [
     ...deletions(set, doomed, context, describe),
     ...claimSteps(state, set, pods, plan.create, context),
-    ...podCreationSteps(state, set, plan.create, versions, context),
+    ...podCreationSteps(state, set, plan.create, versions, context, countOn([...pods.values()], versions.current.name)),
   ];
 }
 
@@ -102,18 +102,19 @@ function labelOps(set: StatefulSet, pods: PodsByOrdinal): readonly Op[] {
   });
 }
 
+const countOn = (pods: readonly Pod[], revision: string): number =>
+  pods.filter((pod) => !isTerminating(pod) && revisionOfPod(pod) === revision).length;
+
 function countPods(set: StatefulSet, pods: readonly Pod[], versions: Versions, nowWallMs: number): StatefulSetStatus {
-  const countOn = (name: string): number =>
-    pods.filter((pod) => !isTerminating(pod) && revisionOfPod(pod) === name).length;
   const readyReplicas = pods.filter(isReady).length;
   const updateRevision = versions.update.name;
-  const updatedReplicas = countOn(updateRevision);
+  const updatedReplicas = countOn(pods, updateRevision);
   const isRolledOut = [pods.length, readyReplicas, updatedReplicas].every((count) => count === set.spec.replicas);
   const currentRevision = isRolledOut ? updateRevision : versions.current.name;
   return {
     replicas: pods.length,
     availableReplicas: pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length,
-    ...withoutZeros({ readyReplicas, updatedReplicas, currentReplicas: countOn(currentRevision) }),
+    ...withoutZeros({ readyReplicas, updatedReplicas, currentReplicas: countOn(pods, currentRevision) }),
     currentRevision,
     updateRevision,
   };

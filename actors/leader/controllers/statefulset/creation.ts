@@ -20,7 +20,7 @@ import type { Creation } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
 import { claimCreation } from '../volume/claim-creation.ts';
 import { claimsOfOrdinal } from './claims.ts';
-import { isBelowPartition, isWanted, newStatefulPod, podName } from './identity.ts';
+import { awaitsUpdate, isBelowPartition, isWanted, newStatefulPod, podName } from './identity.ts';
 import type { PodsByOrdinal } from './plan.ts';
 import type { Versions } from './versions.ts';
 import { markAlwaysFenced } from '../../../../cluster/objects/fencing.ts';
@@ -50,6 +50,7 @@ export function claimSteps(
 
 export function podCreationSteps(
   state: State, set: StatefulSet, ordinals: readonly number[], versions: Versions, context: ReconcileContext,
+  currentReplicas = 0,
 ): readonly Step[] {
   const action = (pod: Pod): string => `create Pod ${pod.metadata.name} in StatefulSet ${set.metadata.name}`;
   const pods: Pod[] = [], failures: Step[] = [];
@@ -57,7 +58,7 @@ export function podCreationSteps(
     const { missing, stale } = claimsOfOrdinal(state, set, ordinal);
     const namesake = get(state, objectKey(resources.pods, set.metadata.namespace ?? '', podName(set, ordinal)));
     if (missing.length > 0 || stale || (namesake !== null && isDeleting(namesake))) continue;
-    const version = isBelowPartition(set, ordinal) ? versions.current : versions.update;
+    const version = isBelowPartition(set, ordinal) || awaitsUpdate(set, ordinal, currentReplicas) ? versions.current : versions.update;
     const pod = newStatefulPod(set, ordinal, version, context);
     const denied = namesake === null ? metadataProblem(pod) : alreadyExists(podResource, pod.metadata.name);
     if (denied === null) pods.push(levelOf(state) > featureLevels.initial ? markAlwaysFenced(pod) : pod);

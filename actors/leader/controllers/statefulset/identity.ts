@@ -34,6 +34,12 @@ export const isWanted = (set: StatefulSet, ordinal: number): boolean =>
 export const isBelowPartition = (set: StatefulSet, ordinal: number): boolean =>
   ordinal < firstOrdinal(set) + (set.spec.updateStrategy?.rollingUpdate?.partition ?? 0);
 
+/** Without `rollingUpdate` settings, a pod that the update hasn't reached keeps its revision when it is recreated. */
+export function awaitsUpdate(set: StatefulSet, ordinal: number, currentReplicas: number): boolean {
+  const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
+  return type === 'RollingUpdate' && rollingUpdate === undefined && ordinal < firstOrdinal(set) + currentReplicas;
+}
+
 export const identityLabels = (set: StatefulSet, ordinal: number): Record<string, string> => ({
   'statefulset.kubernetes.io/pod-name': podName(set, ordinal),
   'apps.kubernetes.io/pod-index': String(ordinal),

@@ -88,7 +88,7 @@ export function createApiWorld(): ApiWorld {
   }
 
   function ask(given: Given): Answer {
-    const request: ApiRequest = {
+    let request: ApiRequest = {
       id: requestId(`request-${(requests += 1)}`), method: given.method, path: given.path,
       query: given.query ?? '', headers: given.headers ?? {}, body: given.body ?? null,
       user: given.user ?? { name: 'kubernetes-admin', groups: ['system:masters', 'system:authenticated'] },
@@ -113,6 +113,7 @@ export function createApiWorld(): ApiWorld {
       const response = result.pending.render(outcome);
       if (response === 'more') {
         attempt = 0;
+        request = { ...request, progress: result.pending.progress };
         continue;
       }
       if (response !== 'retry') {
