@@ -1,6 +1,6 @@
 // Stops and removes every container that the peer of a directory owns, the peer itself being down.
 
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSettings } from '../peer/settings.ts';
 import type { ContainersEvent, RuntimeCall } from '../../cluster/ports.ts';
@@ -12,6 +12,8 @@ import { removePodVolumes } from '../storage/volumes.ts';
 import { runtimeInUse } from '../engines/choice.ts';
 import { watchdogDir } from '../engines/watchdog.ts';
 import { readHeartbeat } from '../engines/watchdog/records.ts';
+import { watchdogLayout } from '../host/data-layout.ts';
+import { eraseFolder } from '../host/ownership.ts';
 import { isAlive, send } from '../host/proc.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
@@ -56,7 +58,7 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
 function removeWatchdog(dir: string): void {
   const watchdog = readHeartbeat(dir)?.watchdog;
   if (watchdog !== undefined && isAlive(watchdog)) send(watchdog.pid, 'SIGTERM');
-  rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+  eraseFolder(dir, watchdogLayout);
 }
 
 /** The routes of a peer that is down. */

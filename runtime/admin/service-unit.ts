@@ -34,6 +34,9 @@ Wants=network-online.target
 After=network-online.target remote-fs.target time-sync.target dbus.service
 After=docker.service containerd.service podman.socket podman.service
 RequiresMountsFor=${quoted(dir)}
+# Wait for a disk of volumes, even with nofail. If it never comes, the peer still votes, and only the claims' pods wait.
+Wants=${mountUnitOf(`${dir}/volumes`)}
+After=${mountUnitOf(`${dir}/volumes`)}
 # In an empty directory, the peer would create a new cluster.
 AssertPathExists=${dir}/settings.json
 StartLimitIntervalSec=0
@@ -74,6 +77,16 @@ export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirector
 export function environmentText(env: NodeJS.ProcessEnv): string {
   const names = Object.keys(env).filter((name) => /^DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)$/.test(name));
   return names.sort().map((name) => `${name}="${env[name]?.replace(/["\\$`]/g, '\\$&')}"\n`).join('');
+}
+
+/** Whether an EnvironmentFile holds nothing but what `environmentText` writes. */
+export const isInstallersEnvironment = (text: string): boolean =>
+  /^(DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)=".*"\n)+$/.test(text);
+
+/** As `systemd-escape --path --suffix=mount` gives it. */
+function mountUnitOf(path: string): string {
+  const hex = (text: string): string => Buffer.from(text).toString('hex').replace(/../g, '\\x$&');
+  return `${path.replace(/^\/+/, '').replace(/^\.|[^\w:./]/gu, hex).replaceAll('/', '-')}.mount`;
 }
 
 const quoted = (word: string): string => word.includes(' ') ? `"${word}"` : word;

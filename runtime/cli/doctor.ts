@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import { limits } from '../../cluster/limits.ts';
+import { checkDirectory } from '../admin/doctor/directory.ts';
 import { checkDisk } from '../admin/doctor/disk.ts';
 import { checkEngine } from '../admin/doctor/engine.ts';
 import { findingsOf, formatFindings, hasFailures } from '../admin/doctor/finding.ts';
@@ -41,7 +42,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
     member === undefined ? [] : checkMember(member), checkClock(localHost),
   ]);
   // The disk check blocks the event loop, so on a slow disk it would make the others time out.
-  return [...findings.flat(), checkDisk(dir)];
+  return [...findings.flat(), checkDirectory(dir, settings), checkDisk(dir)];
 }
 
 async function checkPorts(dir: string, { listen, apiHosts, apiPort }: Settings): Promise<Finding[]> {

@@ -5,8 +5,7 @@ import type { Command } from 'commander';
 import { defaultNetworkConfig, parseClusterCidr } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
-import { overlappingNetwork } from '../network/podnetwork/cluster-cidr.ts';
-import { isForeignRoute, readRoutes } from '../network/podnetwork/host.ts';
+import { hostNetworkIn } from '../admin/host-networks.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 
@@ -36,7 +35,7 @@ function clusterCidr(text: string): string {
 export function networkSettings(flags: NetworkFlags, known: Settings, joins: boolean): Partial<NetworkConfig> {
   const { clusterCidr: clusterCIDR, podNetwork: backend, loadBalancer } = flags;
   const founds = known.membership === 'none' && !joins;
-  const overlap = founds ? overlappingNetwork(clusterCIDR ?? '', readRoutes().filter(isForeignRoute)) : null;
+  const overlap = founds ? hostNetworkIn(clusterCIDR ?? '') : null;
   if (overlap !== null) {
     throw new WrongCall(`--cluster-cidr ${clusterCIDR} overlaps this host's network ${overlap}; choose another range`);
   }

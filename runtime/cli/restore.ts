@@ -16,6 +16,7 @@ import { readKeyFile } from '../admin/backup/key.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import { initialNetworkConfig } from '../peer/network-settings.ts';
+import { holdsPeer, refuseForeignFiles } from '../host/ownership.ts';
 import { openDisk } from '../replication/disk.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { writeSettings } from '../peer/settings.ts';
@@ -44,7 +45,7 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   // First, so that nobody is told to erase a peer for the sake of a backup that turns out to be useless.
   const backup = await readBackup(file, await readKeyFile(flags.keyFile));
   console.log(describeBackup(file, backup));
-  if (['identity.key', 'log', 'settings.json'].some((name) => existsSync(join(dir, name)))) {
+  if (holdsPeer(dir)) {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
   }
   const network = parseNetworkConfig(get(backup.state, networkConfigKey));
@@ -52,6 +53,7 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
     ...network && { clusterCidr: network.clusterCIDR, podNetwork: network.backend, loadBalancer: network.loadBalancer },
     ...flags,
   }, null);
+  refuseForeignFiles(dir, settings);
   const missing = localVolumes(backup.state)
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));
   if (missing.length > 0 && flags.allowEmptyVolumes !== true) {

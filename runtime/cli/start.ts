@@ -4,8 +4,6 @@
 import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
-import Dockerode from 'dockerode';
-import { withApiVersion } from '../engines/docker/api-version.ts';
 import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { parseToken } from '../../cluster/join.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
@@ -16,10 +14,11 @@ import { startPeer } from '../peer/main.ts';
 import { defaultSettings, readSettings } from '../peer/settings.ts';
 import type { AuditSettings, Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
-import { reportAbandoned } from '../admin/abandoned.ts';
+import { reportLeftovers } from '../admin/leftovers.ts';
 import { WrongCall } from './arguments.ts';
 import { prepareToRejoin } from '../admin/emptied.ts';
-import { eraseIdentity, eraseSecrets } from '../admin/erase.ts';
+import { cleanUpAfterLeaving } from '../admin/remove-peer.ts';
+import { refuseForeignFiles } from '../host/ownership.ts';
 import { isOwnAddress, mustBeFree } from '../host/free-port.ts';
 import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
 import { policySetting } from '../peer/scheduling-policy.ts';
@@ -82,6 +81,7 @@ export async function prepareJoin(address: string, flags: StartFlags & { readonl
   }
   refuseTwice(flags.dir);
   const settings = await merged(flags, { address, token: flags.token });
+  refuseForeignFiles(flags.dir, settings);
   await refuseApiPort(address);
   const isGivenUp = settings.membership === 'member' && await wasGivenUp(flags.dir, settings, address);
   const membership = isGivenUp ? 'given-up' : settings.membership;
@@ -165,6 +165,7 @@ function auditOf(flags: StartFlags, known: AuditSettings | null): AuditSettings 
 
 async function run(flags: StartFlags, settings: Settings): Promise<void> {
   const grace = shutdownGrace(settings);
+  refuseForeignFiles(flags.dir, settings);
   mkdirSync(flags.dir, { recursive: true, mode: 0o700 });
   refuseTwice(flags.dir);
   // Now, while nobody waits for this peer: one that is killed would keep nothing.
@@ -185,8 +186,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   let backups: Schedule | undefined;
   const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
-    // An engine that is down has been reported already.
-    reportAbandoned(withApiVersion(new Dockerode()), running.id, atLevel(log, 'warn')).catch(() => undefined);
+    void reportLeftovers(running.id, atLevel(log, 'warn'));
   }
   log(`peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
@@ -219,13 +219,6 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   process.exitCode = why === null || why === leftReason || why === givenUpReason ? 0 : 1;
   // Libraries may hold sockets that nobody waits for any more.
   process.exit();
-}
-
-async function cleanUpAfterLeaving(dir: string, log: (line: string) => void): Promise<void> {
-  eraseSecrets(dir);
-  log(`erased the cluster's keys and state from ${dir}`);
-  // Containers are found by the peer's identity, so it has to outlast them.
-  if (await removePods(dir, log)) eraseIdentity(dir);
 }
 
 /** Replaces this process with a fresh peer under the same pid, so that everything picks up the new address. */

@@ -1,15 +1,16 @@
 // `shoal uninstall`: takes the peer out of its cluster and removes what `shoal install` and the peer created.
 // The unit goes last, so the command can be repeated after a failure.
 
-import { existsSync, lstatSync, readdirSync, realpathSync, rmSync, rmdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { readSettings } from '../peer/settings.ts';
 import { agreed } from './ask.ts';
 import { openLocalClient } from '../client/requests.ts';
 import { runningPeer } from '../admin/pid.ts';
-import { removePeer } from './reset.ts';
+import { removePeer } from '../admin/remove-peer.ts';
+import { removeServiceConfig, removeServiceUnit } from '../admin/service-files.ts';
+import { removeIfEmpty } from '../host/ownership.ts';
 import { serviceName, servicePaths } from '../admin/service-unit.ts';
 import { installedDirectory, requireSystemd, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
 
@@ -31,7 +32,7 @@ export async function uninstall(flags: UninstallFlags): Promise<void> {
     await stopService();
     console.log(`Kept the pods, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`);
   } else await removeData(dir, flags);
-  for (const path of [servicePaths.cache, servicePaths.unit]) rmSync(path, { recursive: true, force: true });
+  removeServiceUnit();
   await systemctl('daemon-reload');
   console.log('Removed the service.');
 }
@@ -55,9 +56,9 @@ async function removeData(dir: string, { deleteVolumes = false, yes = false }: U
   if (status !== null && !isLast) await leaveCluster(dir);
   await stopService();
   useServiceEnvironment();
-  if (existsSync(dir)) await removePeer(realpathSync(dir), deleteVolumes);
-  for (const path of [servicePaths.config, servicePaths.environment]) rmSync(path, { force: true });
-  for (const path of [join(dir, 'volumes'), dir, dirname(servicePaths.config)]) removeIfEmpty(path);
+  await removePeer(dir, deleteVolumes);
+  removeServiceConfig(console.log);
+  for (const path of [join(dir, 'volumes'), dir]) removeIfEmpty(path);
 }
 
 /** The API only accepts the request. Stopping a voter before its removal commits could cost the quorum. */
@@ -83,14 +84,4 @@ async function stopService(): Promise<void> {
   await systemctl('disable', '--now', serviceName);
   // Otherwise systemd lists a failed unit even after its file is gone. It rejects this for a unit that it has unloaded.
   await systemctl('reset-failed', serviceName).catch(() => undefined);
-}
-
-function removeIfEmpty(path: string): void {
-  if (!existsSync(path) || lstatSync(path).isSymbolicLink() || readdirSync(path).length > 0) return;
-  try {
-    rmdirSync(path);
-  } catch (error) {
-    // A mount point stays.
-    if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
-  }
 }

@@ -2,7 +2,7 @@
 // so that a peer that starts without a quorum can still serve reads.
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { authorityName, peerSecrets } from '../../cluster/api/access/authority.ts';
@@ -15,7 +15,7 @@ import type { FoundingObject } from '../../actors/core/core.ts';
 import { issueServing, issueWithNewKey } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
 import { peerUnit } from '../api/http/revocation.ts';
-import { replaceFile } from '../host/replace-file.ts';
+import { writeOwnFile } from '../host/ownership.ts';
 import type { Settings } from './settings.ts';
 
 /** What carries the CA to every member. */
@@ -46,9 +46,8 @@ export function readAuthority(dir: string): KeyPair | null {
 }
 
 export function keepAuthority(dir: string, authority: KeyPair): void {
-  mkdirSync(join(dir, 'tls'), { recursive: true, mode: 0o700 });
-  replaceFile(join(dir, 'tls', 'ca.crt'), authority.cert);
-  replaceFile(join(dir, 'tls', 'ca.key'), authority.key);
+  writeOwnFile(dir, 'tls/ca.crt', authority.cert);
+  writeOwnFile(dir, 'tls/ca.key', authority.key);
 }
 
 /** The CA with what its rotations left on disk. */
@@ -63,8 +62,8 @@ export function readTrust(dir: string, authority: KeyPair): Trust {
 export function keepTrust(dir: string, { authority, previous, crossSigned }: Trust): void {
   keepAuthority(dir, authority);
   if (crossSigned.length === 0) return;
-  replaceFile(join(dir, 'tls', 'previous.crt'), joinPem(previous));
-  replaceFile(join(dir, 'tls', 'cross-signed.crt'), joinPem(crossSigned));
+  writeOwnFile(dir, 'tls/previous.crt', joinPem(previous));
+  writeOwnFile(dir, 'tls/cross-signed.crt', joinPem(crossSigned));
 }
 
 /** What this peer shows its clients: good for every name and address that they may call it by. */

@@ -3,7 +3,7 @@
 //
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { versionInfo } from '../../cluster/api/model/version.ts';
@@ -36,6 +36,8 @@ import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import { openDisk } from '../replication/disk.ts';
 import { createDns, loopbackDnsAddress } from '../network/dns.ts';
 import { createNetwork } from '../replication/libp2p.ts';
+import { loadIdentity } from '../replication/libp2p/identity.ts';
+import { eraseFile, refuseForeignFiles, writeOwnFile } from '../host/ownership.ts';
 import { machineIds } from '../host/machine.ts';
 import { nodeCapacity } from './node-resources.ts';
 import { protectFromOomKiller } from '../host/oom-score.ts';
@@ -75,6 +77,10 @@ export async function startPeer(dir: string, given: Settings,
   protectFromOomKiller();
   const events = createInbox(), audit = openAudit(given.audit, atLevel(log, 'error'));
   const { encryptionKeyFile: keyFile } = given;
+  refuseForeignFiles(dir, given);
+  if (given.membership !== 'none' && given.membership !== 'member') throw notAMember(dir, given.membership);
+  // The identity comes first, because it marks the directory as a peer's.
+  await loadIdentity(dir, given);
   const disk = await openDisk(dir, events.deliver, keyFile === null ? {} : { keyFile });
   const origin = await originOf(dir, given, disk.recovery);
   writeSettings(dir, given);
@@ -116,7 +122,7 @@ export async function startPeer(dir: string, given: Settings,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
   };
-  writeFileSync(join(dir, 'pid'), `${process.pid}\n`);
+  writeOwnFile(dir, 'pid', `${process.pid}\n`, { mode: 0o644 });
 
   const { authority } = origin;
   const config = { ...peerConfig(dir, settings, containers, authority), audit: audit?.policy ?? null, hostProblem };
@@ -170,7 +176,7 @@ export async function startPeer(dir: string, given: Settings,
       clock.close();
       outbound.close();
       await Promise.all([disk.close(), audit?.log.close()]);
-      rmSync(join(dir, 'pid'), { force: true });
+      eraseFile(dir, 'pid');
     },
   };
 }
@@ -225,20 +231,21 @@ async function originOf(dir: string, settings: Settings, { log }: DiskRecovery):
       + `\`shoal start --dir ${dir} --peer ${through.address}\`; to erase it and join as a new member, run `
       + `\`shoal reset --dir ${dir}\` first`);
   }
-  const isOut = membership !== 'none' && membership !== 'member';
-  if (!empty && !isOut) return { founds: false, authority: readAuthority(dir) };
-  if (through !== null && !isOut) return { founds: false, authority: null };
-  if (membership !== 'none') {
-    const what = {
-      'left': 'has left its cluster', 'given-up': 'was left out when its cluster was recovered',
-      'refused': 'was refused when it tried to join', 'member': 'was a member of a cluster, but its log is gone',
-    }[membership];
-    throw new Error(`the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, `
-      + `or \`shoal reset --dir ${dir}\` to start a new cluster`);
-  }
+  if (!empty) return { founds: false, authority: readAuthority(dir) };
+  if (through !== null) return { founds: false, authority: null };
+  if (membership !== 'none') throw notAMember(dir, membership);
   const authority = readAuthority(dir) ?? await createAuthority(settings.name);
   keepAuthority(dir, authority);
   return { founds: true, authority };
+}
+
+function notAMember(dir: string, membership: Exclude<Membership, 'none'>): Error {
+  const what = {
+    'left': 'has left its cluster', 'given-up': 'was left out when its cluster was recovered',
+    'refused': 'was refused when it tried to join', 'member': 'was a member of a cluster, but its log is gone',
+  }[membership];
+  return new Error(`the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, `
+    + `or \`shoal reset --dir ${dir}\` to start a new cluster`);
 }
 
 function founded(recovery: DiskRecovery, network: { self: unknown; addresses(): readonly string[] },

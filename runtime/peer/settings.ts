@@ -1,14 +1,13 @@
 // What a peer is started with, kept in DIR/settings.json from its first start on, so that
 // `shoal start --dir DIR` brings the same peer back. A flag given later wins over what is kept.
 
-import {
-  closeSync, existsSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeSync,
-} from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, hostname, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { RuntimeChoice } from '../engines/choice.ts';
 import { hostAddresses } from '../host/interfaces.ts';
 import type { LogSettings } from '../host/logging.ts';
+import { writeOwnFile } from '../host/ownership.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import type { KubeletSettings } from '../../actors/core/kubelet-settings.ts';
@@ -93,14 +92,7 @@ export function readSettings(dir: string): Settings | null {
 }
 
 export function writeSettings(dir: string, settings: Settings): void {
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
-  const path = join(dir, 'settings.json');
-  // Whole or not at all, also when power fails just then.
-  const file = openSync(`${path}.new`, 'w', 0o600);
-  writeSync(file, `${JSON.stringify(settings, null, 2)}\n`);
-  fsyncSync(file);
-  closeSync(file);
-  renameSync(`${path}.new`, path);
+  writeOwnFile(dir, 'settings.json', `${JSON.stringify(settings, null, 2)}\n`, { settings });
 }
 
 /** Flags of `shoal start`, by the names that kube-apiserver has for them. */

@@ -6,18 +6,19 @@
 //     pods/UID/ready/NAME       marks a volume whose fsGroup has been applied
 //     volumes/HANDLE            a claim's data
 
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { unreachable } from '../../cluster/assert.ts';
 import { volumeLimits } from '../../cluster/limits/volumes.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type { VolumeCall, VolumeReply, VolumeResult, VolumesPort } from '../../cluster/ports/volumes.ts';
+import { podsLayout } from '../host/data-layout.ts';
+import { ownedIn } from '../host/ownership.ts';
 import { writeInPlace } from './volumes/etc-file.ts';
-import { ignoring, usedBytes } from './volumes/file-tree.ts';
+import { usedBytes } from './volumes/file-tree.ts';
 import { openNodeStorage } from './volumes/node-storage.ts';
 import type { NodeStorage, NodeStorageOptions } from './volumes/node-storage.ts';
-import { deleteLocalVolume, tearDownPod } from './volumes/removal.ts';
-import { setUpVolume } from './volumes/set-up.ts';
+import { deleteLocalVolume, hasPodFiles, tearDownPod } from './volumes/removal.ts';
+import { createPodDirectory, setUpVolume } from './volumes/set-up.ts';
 import { prepareSubPath } from './volumes/sub-path.ts';
 
 export interface VolumesOptions extends NodeStorageOptions {
@@ -67,6 +68,8 @@ export async function removePodVolumes(options: NodeStorageOptions): Promise<boo
 }
 
 async function perform(storage: NodeStorage, call: VolumeCall): Promise<VolumeResult> {
+  // This comes first, because `list` finds the pod by its directory.
+  if (call.call === 'set-up' || call.call === 'write-file') await createPodDirectory(storage, call.pod);
   switch (call.call) {
     case 'set-up': return { path: await setUpVolume(storage, call) };
     case 'sub-path': return { path: await prepareSubPath(storage, call) };
@@ -84,8 +87,7 @@ async function perform(storage: NodeStorage, call: VolumeCall): Promise<VolumeRe
 }
 
 async function listPods(storage: NodeStorage): Promise<string[]> {
-  const names = await ignoring(['ENOENT'], readdir(storage.podPath())) ?? [];
-  return names.filter((name) => !name.startsWith('.')).sort();
+  return ownedIn(storage.podPath(), podsLayout).filter((path) => hasPodFiles(path)).map((path) => basename(path));
 }
 
 async function measure(storage: NodeStorage, pod: string, names: readonly string[]): Promise<Record<string, number>> {

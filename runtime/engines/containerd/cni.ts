@@ -3,10 +3,11 @@
 // The peer picks the address and loads the pod's rules, and then leaves the link's settings in a file named after the
 // pod. The plugin is therefore the same for all peers that share a containerd.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import { vethName } from '../../network/podnetwork/bridge.ts';
+import { replaceFile } from '../../host/replace-file.ts';
 import type { Bridge } from '../../network/podnetwork/bridge.ts';
 import type { Lease } from '../../network/podnetwork/leases.ts';
 import { macOf } from '../../network/podnetwork/names.ts';
@@ -98,9 +99,6 @@ export async function withLink<Result>(bridge: Bridge, { uid, ip }: Lease, runSa
 }
 
 function install(path: string, text: string, mode: number): void {
-  if (existsSync(path) && readFileSync(path, 'utf8') === text) return;
-  const draft = `${path}.${process.pid}`;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(draft, text, { mode });
-  renameSync(draft, path);
+  replaceFile(path, text, { mode });
 }

@@ -12,12 +12,13 @@
 
 import { createHash } from 'node:crypto';
 import {
-  existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync,
+  existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import type { ContainerSpec, PodIdentity, SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { bootId, isAlive } from '../../host/proc.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
+import { replaceFile } from '../../host/replace-file.ts';
 import { unlessDiskFull } from './full-disk.ts';
 
 export interface SandboxRecord {
@@ -72,7 +73,7 @@ export function openRecords(dir: string): Records {
   removeTorn(join(dir, 'containers'), 'container.json');
   const pathOf = (kind: 'sandboxes' | 'containers', id: string): string => join(dir, kind, id);
   const load = <T>(kind: 'sandboxes' | 'containers', file: string): readonly T[] =>
-    readdirSync(join(dir, kind)).sort().flatMap((id) => readJson<T>(join(dir, kind, id, file)) ?? []);
+    readdirSync(join(dir, kind)).filter(isId).sort().flatMap((id) => readJson<T>(join(dir, kind, id, file)) ?? []);
   return {
     dir,
     containerDir: (id) => pathOf('containers', id),
@@ -90,7 +91,7 @@ export function openRecords(dir: string): Records {
 
 /** What a loss of power left half made: nothing that is told of to anybody depends on it. */
 function removeTorn(dir: string, file: string): void {
-  for (const id of readdirSync(dir)) if (readJson(join(dir, id, file)) === null) remove(join(dir, id));
+  for (const id of readdirSync(dir).filter(isId)) if (readJson(join(dir, id, file)) === null) remove(join(dir, id));
 }
 
 const isId = (id: string): boolean => /^[0-9a-f]{64}$/.test(id);
@@ -165,7 +166,5 @@ function readJson<T>(path: string): T | null {
 
 function writeJson(dir: string, file: string, value: unknown): void {
   mkdirSync(dir, { recursive: true, mode: 0o700 });
-  const temporary = join(dir, `${file}.new`);
-  writeFileSync(temporary, JSON.stringify(value), { mode: 0o600 });
-  renameSync(temporary, join(dir, file));
+  replaceFile(join(dir, file), JSON.stringify(value), { durable: false });
 }

@@ -14,8 +14,9 @@
 // What always holds: whatever is left of the program's group when it ends is killed; the program's
 // environment is what was asked for, without what shells add.
 
-import { accessSync, constants, renameSync, writeFileSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../host/replace-file.ts';
 
 /** Where the tools are: the program may bring a PATH of its own. */
 export interface Tools {
@@ -59,10 +60,9 @@ export const peerFile = 'peer';
  * arguments.
  */
 export function writeShim(dir: string, tools: Tools): string {
-  const path = join(dir, 'shim.sh'), temporary = `${path}.new`;
-  writeFileSync(temporary, shimScript(tools), { mode: 0o600 });
+  const path = join(dir, 'shim.sh');
   // A shell reads its script as it goes: those that run keep the file that they have open.
-  renameSync(temporary, path);
+  replaceFile(path, shimScript(tools));
   return path;
 }
 

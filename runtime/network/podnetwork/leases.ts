@@ -4,10 +4,11 @@
 // Both keep outdated endpoints from leading to another application. The runtime says which addresses are in use,
 // so losing the file never causes a duplicate.
 
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { contains, formatAddress, formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { replaceFile } from '../../host/replace-file.ts';
 
 export interface Lease { readonly uid: string; readonly ip: string }
 
@@ -27,8 +28,7 @@ export function openLeases(file: string): Leases {
   function renew(recent: readonly Lease[]): void {
     leases = [...leases.filter(({ ip }) => !recent.some((lease) => lease.ip === ip)), ...recent];
     mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(`${file}.new`, leases.map(({ ip, uid }) => `${ip} ${uid}\n`).join(''));
-    renameSync(`${file}.new`, file);
+    replaceFile(file, leases.map(({ ip, uid }) => `${ip} ${uid}\n`).join(''), { durable: false });
   }
 
   function neverUsed(subnet: Subnet, busy: ReadonlySet<string>): string | undefined {

@@ -4,8 +4,11 @@
 // What always holds: the folder is exchanged for a whole one in one step; a crash leaves either the old one
 // or the new one, and what is left of the other goes at the next start.
 
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import type { DiskRecovery } from '../../../cluster/ports.ts';
+import { logLayout } from '../../host/data-layout.ts';
+import { eraseFolder, foreignIn, removeIfEmpty } from '../../host/ownership.ts';
 import { syncDirectory } from './files.ts';
 import { recordBytes } from './records.ts';
 import type { DiskRecord } from './records.ts';
@@ -15,7 +18,9 @@ import { hasSealedSnapshot, inChunks, publishSnapshot, writeSnapshot } from './s
 import { openWriter } from './writer.ts';
 
 const newName = (folder: string): string => `${folder}.new`;
-const oldName = (folder: string): string => `${folder}.old`;
+const oldName = (folder: string): string => `${folder}.replaced`;
+/** What earlier releases called the old folder. People give that name to their own copies, too. */
+const formerOldName = (folder: string): string => `${folder}.old`;
 
 /** Ends an exchange that a crash cut short. */
 export async function finishExchange(directory: string, folder: string): Promise<void> {
@@ -24,8 +29,17 @@ export async function finishExchange(directory: string, folder: string): Promise
   if (!has(folder) && has(newName(folder))) {
     await rename(newName(folder), folder);
     await syncDirectory(directory);
+    if (!has(oldName(folder))) await discard(formerOldName(folder), folder);
   }
-  for (const path of [newName(folder), oldName(folder)]) await rm(path, { recursive: true, force: true });
+  removeIfEmpty(formerOldName(folder));
+  eraseFolder(newName(folder), logLayout);
+  await discard(oldName(folder), folder);
+}
+
+/** Files that someone else put into the log's folder follow it. */
+async function discard(old: string, folder: string): Promise<void> {
+  for (const path of foreignIn(old, logLayout)) await rename(path, join(folder, basename(path)));
+  eraseFolder(old, logLayout);
 }
 
 /** Nothing in the folder is encrypted: it is of old, or empty. */
@@ -37,7 +51,7 @@ export async function reseal(
   directory: string, folder: string, recovery: DiskRecovery, seal: Seal, segmentBytes: number,
 ): Promise<void> {
   const fresh = newName(folder), { log, snapshot, facts } = recovery;
-  await mkdir(fresh, { mode: 0o700 });
+  await mkdir(fresh, { recursive: true, mode: 0o700 });
   if (snapshot !== null) {
     const temporary = await writeSnapshot(fresh, log.snapshot, inChunks(snapshot), seal);
     await publishSnapshot(fresh, temporary, log.snapshot);
@@ -65,5 +79,5 @@ export async function reseal(
   await rename(folder, oldName(folder));
   await rename(fresh, folder);
   await syncDirectory(directory);
-  await rm(oldName(folder), { recursive: true, force: true });
+  await discard(oldName(folder), folder);
 }

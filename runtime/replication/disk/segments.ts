@@ -20,6 +20,7 @@ const magic = 'SHOALLOG';
 const version = 1;
 const suffix = '.log';
 const sparePrefix = 'spare-';
+const isSpare = (name: string): boolean => /^spare-\d+$/.test(name);
 const zeros = Buffer.alloc(1024 * 1024);
 
 export interface Segment {
@@ -49,7 +50,7 @@ export const segmentPath = (folder: string, sequence: number): string =>
 export async function createSegment(folder: string, sequence: number, bytes: number): Promise<Segment> {
   const temporary = join(folder, 'next.tmp');
   const path = segmentPath(folder, sequence);
-  const spare = (await readdir(folder)).filter((name) => name.startsWith(sparePrefix)).sort()[0];
+  const spare = (await readdir(folder)).filter(isSpare).sort()[0];
   if (spare !== undefined) await rename(join(folder, spare), temporary);
   const fd = await openFile(temporary, spare === undefined ? 'w+' : 'r+');
   const mark = randomInt(1, 0x1_0000_0000);
@@ -80,7 +81,7 @@ export async function writeDurably(fd: number, data: Uint8Array, offset: number)
 
 /** Removes a segment, or keeps its file as a spare. The caller removes from the front, one after another. */
 export async function removeSegment(folder: string, segment: Segment): Promise<void> {
-  const spares = (await readdir(folder)).filter((name) => name.startsWith(sparePrefix));
+  const spares = (await readdir(folder)).filter(isSpare);
   if (segment.bytes === limits.segmentBytes && spares.length < limits.segmentsSpareMax) {
     await rename(segment.path, join(folder, `${sparePrefix}${segment.sequence}`));
   } else {

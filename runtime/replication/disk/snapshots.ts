@@ -104,7 +104,7 @@ export async function readSnapshot(
   directory: string, folder: string, seal: Seal,
 ): Promise<StoredSnapshot | null> {
   for (const name of await readdir(folder)) {
-    if (name.endsWith(`${suffix}.tmp`)) await rm(join(folder, name));
+    if (/^\d{15}\.snapshot\.tmp$/.test(name)) await rm(join(folder, name));
   }
   const newest = (await snapshotIndexes(folder)).at(-1);
   if (newest === undefined) return null;

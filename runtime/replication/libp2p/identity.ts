@@ -1,33 +1,23 @@
 // A peer's identity: an Ed25519 key in `DIR/identity.key`, readable by its owner alone. Whoever has the file
 // is the peer; without it the peer is another one.
 
-import { open, readFile, rename } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { writeOwnFile } from '../../host/ownership.ts';
 
 export type PrivateKey = Extract<ReturnType<typeof privateKeyFromProtobuf>, { type: 'Ed25519' }>;
 
-/** The directory's key; a new one is made, and durable before it is used, if there is none. */
-export async function loadIdentity(directory: string): Promise<PrivateKey> {
+/** The directory's key; a new one is made, and durable before it is used, if there is none. `settings`: those of a new peer. */
+export async function loadIdentity(directory: string, settings?: object): Promise<PrivateKey> {
   const path = join(directory, 'identity.key');
   const text = await readIfThere(path);
   if (text !== null) return decode(path, text);
   const key = await generateKeyPair('Ed25519');
-  const temporary = `${path}.tmp`;
-  const file = await open(temporary, 'w', 0o600);
-  try {
-    await file.writeFile(`${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(temporary, path);
-  const folder = await open(directory, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
+  // Another process may have started here meanwhile.
+  if (existsSync(path)) return loadIdentity(directory, settings);
+  writeOwnFile(directory, 'identity.key', `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, { settings });
   return key;
 }
 

@@ -103,7 +103,7 @@ export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): NodeS
       await unmountWithin(join(pods, '.probe'));
       for (const root of [dir, ...await tmpfsMounts()]) {
         const prefix = root === dir ? '.probe' : `${memoryPrefix}.probe`;
-        for (const name of (await readdir(root)).filter((each) => each.startsWith(prefix))) {
+        for (const name of (await readdir(root)).filter((each) => each.slice(0, -'XXXXXX'.length) === prefix)) {
           await ignoring(['ENOENT', 'ENOTDIR', 'ENOTEMPTY', 'EPERM'], rmdir(join(root, name)));
         }
       }

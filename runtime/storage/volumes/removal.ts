@@ -1,21 +1,30 @@
 // Deletes volumes. Deletion never crosses a mount point and never follows a link.
 
 import { chmod, lstat, rmdir, unlink } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
+import { isPodDirectory, podLayout } from '../../host/data-layout.ts';
+import { foreignIn, isDirectory, ownedIn, removeIfEmpty } from '../../host/ownership.ts';
 import { entriesOf, ignoring, withPinned } from './file-tree.ts';
 import { mountsWithin, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 
 export async function tearDownPod(storage: NodeStorage, pod: string): Promise<void> {
   const memory = await storage.findMemory(pod);
-  // The pod's directory goes last, because `list` finds the pod by it.
-  const directories = [...memory === null ? [] : [memory], storage.podPath(pod)];
+  const home = storage.podPath(pod), owned = isPodDirectory(pod, storage.podPath()) ? ownedIn(home, podLayout) : [];
+  // The pod's directory goes last, because `list` finds the pod by it. Its marker sorts first.
+  const directories = [...memory === null ? [] : [memory], ...owned.reverse()];
+  if (directories.length === 0 && !isPodDirectory(pod, storage.podPath())) return;
   // Unmounts inside a volume have to propagate, or its copies elsewhere in the mount table keep it busy.
   const volumes = storage.podPath(pod, 'volumes');
   for (const path of await mountsWithin(volumes)) if (dirname(path) !== volumes) await unmountWithin(path);
   for (const directory of directories) await unmountWithin(directory);
   for (const directory of directories) await removeTree(storage, directory);
+  removeIfEmpty(home);
 }
+
+/** False for the engine's probe, and for a pod's directory in which only the files of others are left. */
+export const hasPodFiles = (path: string): boolean =>
+  !basename(path).startsWith('.') && isDirectory(path) && (ownedIn(path, podLayout).length > 0 || foreignIn(path, podLayout).length === 0);
 
 /** Shoal mounts nothing in a claim's directory, so a mount there is someone else's and stops the deletion. */
 export const deleteLocalVolume = (storage: NodeStorage, handle: string): Promise<void> =>

@@ -4,6 +4,7 @@ import { chmod, mkdir, open, realpath, rename, writeFile } from 'node:fs/promise
 import { dirname, join } from 'node:path';
 import { unreachable } from '../../../cluster/assert.ts';
 import type { SetUpCall, VolumeSource } from '../../../cluster/ports/volumes.ts';
+import { podMarker, podUidPattern } from '../../host/data-layout.ts';
 import { writeAtomically } from './atomic-writer.ts';
 import { exists } from './file-tree.ts';
 import { checkHostPath } from './host-path.ts';
@@ -14,11 +15,14 @@ import { removeTree } from './removal.ts';
 
 type Source<Kind> = Extract<VolumeSource, { kind: Kind }>;
 
+export async function createPodDirectory(storage: NodeStorage, pod: string): Promise<void> {
+  await mkdir(storage.podPath(pod, 'volumes'), { recursive: true });
+  if (!podUidPattern.test(pod)) await writeFile(join(storage.podPath(pod), podMarker), '');
+}
+
 /** Returns the volume's path. */
 export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promise<string> {
   const { source } = call;
-  // This directory comes first, because `list` finds the pod by it.
-  await mkdir(storage.podPath(call.pod, 'volumes'), { recursive: true });
   switch (source.kind) {
     case 'empty': return setUpEmpty(storage, call, source);
     case 'files': return setUpFiles(storage, call, source);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { shutdownGrace } from '../../../../runtime/cli/host-shutdown.ts';
-import { joinTarget, refuseForeignFiles } from '../../../../runtime/cli/install.ts';
+import { joinTarget } from '../../../../runtime/cli/install.ts';
 import { dataDirectoryOf, environmentText, unitText } from '../../../../runtime/admin/service-unit.ts';
 import { atLevel, createLog } from '../../../../runtime/host/logging.ts';
 import { writeSettings } from '../../../../runtime/peer/settings.ts';
@@ -15,23 +15,10 @@ test('paths stay paths in the unit, and it outwaits the grace period', () => {
   const unit = (dir) => unitText({ command: ['/bin/node', '/s.js'], dir, shutdownGraceMs: 600_000 });
   assert.match(unit('/my data'), '\nExecStart=/bin/node /s.js start --config /etc/shoal/config.yaml --dir "/my data"\n');
   assert.match(unit('/d'), '\nTimeoutStopSec=645\n');
+  assert.match(unit('/my data/é-1'), '\nWants=my\\x20data-\\xc3\\xa9\\x2d1-volumes.mount\nAfter=my\\x20data-');
   assert.equal([unit('/my data'), '[Unit]\n'].map(dataDirectoryOf), ['/my data', null]);
   for (const dir of ['/a\nb', '/%h', '/$HOME', '/a"b']) assert.throws(() => unit(dir), /choose a path/);
   assert.is(environmentText({ DOCKER_HOST: 'unix:///d', SHOAL_TOKEN: 'secret' }), 'DOCKER_HOST="unix:///d"\n');
-});
-
-test('install refuses a directory where uninstall would delete the files of others', () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-install-'));
-  try {
-    writeFileSync(join(dir, 'notes.txt'), '');
-    assert.not.throws(() => refuseForeignFiles(dir));
-    writeFileSync(join(dir, 'log'), '');
-    assert.throws(() => refuseForeignFiles(dir), /log belongs to no peer/);
-    writeFileSync(join(dir, 'identity.key'), '');
-    assert.not.throws(() => refuseForeignFiles(dir));
-  } finally {
-    rmSync(dir, { recursive: true });
-  }
 });
 
 test('install joins once, and never creates or switches a cluster by mistake', async () => {

@@ -1,0 +1,66 @@
+// The names that a peer creates in its data directory. Whatever has another name, at any level, is someone else's.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface Entry {
+  readonly name: RegExp | ((name: string, parent: string) => boolean);
+  /** `file`: never a directory. `tree`: a directory with all that is in it. A layout: a directory that others may use too. */
+  readonly holds: 'file' | 'tree' | Layout;
+}
+
+export type Layout = readonly Entry[];
+
+const uid = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}';
+const exactly = (patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|').replaceAll('.', '\\.')})$`);
+
+/** Includes the drafts that `replaceFile` leaves in a crash. */
+const files = (...patterns: string[]): Entry =>
+  ({ name: exactly(patterns.flatMap((each) => [each, `.${each}.shoal-\\d+`])), holds: 'file' });
+const trees = (...patterns: string[]): Entry => ({ name: exactly(patterns), holds: 'tree' });
+const folder = (pattern: string, ...holds: Entry[]): Entry => ({ name: exactly([pattern]), holds });
+
+export const logLayout: Layout = [files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', 'next.tmp', '(spare|reserve|slack)-\\d+')];
+
+export const podUidPattern = exactly([uid]);
+/** Marks the directory of a pod whose uid is no UUID. */
+export const podMarker = '.shoal-pod';
+
+export const isPodDirectory = (name: string, parent: string): boolean =>
+  podUidPattern.test(name) || existsSync(join(parent, name, podMarker));
+
+export const podLayout: Layout = [trees('volumes', 'subpaths', 'etc', 'ready'), files(podMarker)];
+export const podsLayout: Layout = [{ name: isPodDirectory, holds: podLayout }, trees('.probe')];
+
+const runtimeLayout: Layout = [
+  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'pod-addresses'),
+  folder('containers|sandboxes', trees('[0-9a-f]{64}')),
+  folder('messages', files('shoal_[^/]+')),
+  folder('logs', trees('[\\w-]+_\\d+')),
+  folder('disks', files('[0-9a-f]{16}')),
+  trees('fence', 'trial'),
+];
+
+/** The parts of a data directory, each of which is erased as a whole. */
+export const parts = {
+  settings: [files('settings.json')],
+  identity: [files('identity.key')],
+  /** The log comes before its key, so that an interrupted erasure never leaves a log that can't be opened. */
+  secrets: [
+    folder('tls', files('ca.crt', 'ca.key', 'previous.crt', 'cross-signed.crt')),
+    files('kubeconfig'),
+    folder('log(.new|.replaced)?', ...logLayout),
+    files('disk.key'),
+  ],
+  process: [files('pid', `lock(.${uid})?`)],
+  pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout)],
+  volumes: [folder('volumes', trees(`pvc-${uid}~?`))],
+} as const satisfies Record<string, Layout>;
+
+export type Part = keyof typeof parts;
+
+/** The fencing watchdog's records, which root keeps in memory. */
+export const watchdogLayout: Layout = [files('(heartbeat|[^/]+.json)(.\\d+)?')];
+
+/** What Node's compile cache puts into a directory. */
+export const compileCacheLayout: Layout = [trees('v\\d+.\\d+.\\d+-[\\w-]+')];

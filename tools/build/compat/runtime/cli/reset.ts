@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export { removePeer } from '../../../../../runtime/admin/remove-peer.ts';
