@@ -8,7 +8,7 @@ import { certificateLimits } from '../../cluster/limits/certificates.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
-import { openCredentials } from './credentials.ts';
+import { findCredentials, openCredentials } from './credentials.ts';
 
 const route = '/shoal/v1/certificates';
 const pollMs = 500;
@@ -18,17 +18,17 @@ const overdueMs = 120_000;
 const describe = (flags: ClientFlags): Promise<CertificatesAnswer> => openClient(flags).json('GET', route);
 
 export async function showCertificates(flags: ClientFlags): Promise<void> {
-  const { certificate, path } = openCredentials(flags);
-  console.log(`The certificate in ${path} is valid until ${rfc3339(Number(certificate.validToDate))}.`);
+  const credentials = findCredentials(flags), expiryMs = Number(credentials?.certificate.validToDate ?? Infinity);
+  if (credentials !== null) console.log(`The certificate in ${credentials.path} is valid until ${rfc3339(expiryMs)}.`);
   const answer = await describe(flags);
   console.log(`The cluster's CA is valid until ${answer.caExpiresAt}.`);
-  for (const warning of expiryWarnings(answer, Number(certificate.validToDate), Date.now())) console.log(warning);
+  for (const warning of expiryWarnings(answer, expiryMs, Date.now())) console.log(warning);
 }
 
 /** For `shoal status`. Peers of earlier releases don't describe their CA. */
 export async function certificateWarnings(flags: ClientFlags): Promise<readonly string[]> {
   const answer = await describe(flags).catch(() => null);
-  return expiryWarnings(answer, Number(openCredentials(flags).certificate.validToDate), Date.now());
+  return expiryWarnings(answer, Number(findCredentials(flags)?.certificate.validToDate ?? Infinity), Date.now());
 }
 
 export function expiryWarnings(answer: CertificatesAnswer | null, ownExpiryMs: number, nowMs: number): string[] {

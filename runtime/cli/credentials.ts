@@ -1,14 +1,17 @@
-// Reads and replaces the credentials of one context of a kubeconfig. The rest of the file stays as it is.
+// Reads and replaces the client certificate of one context of a kubeconfig. The rest of its files stays as it is.
 
 import { X509Certificate } from 'node:crypto';
-import { accessSync, constants, existsSync, readFileSync, realpathSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
+import type { Document } from 'yaml';
+import { textAt } from '../../cluster/objects/fields.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
+import { findKubeconfigs, readKubeconfig } from '../client/kubeconfig-files.ts';
+import { pemOf } from '../client/kubeconfig.ts';
+import type { ClientFlags } from '../client/requests.ts';
 import { replaceFile } from '../host/replace-file.ts';
-import { readYamlFile } from '../host/yaml-file.ts';
-import { findKubeconfig, openClient } from '../client/requests.ts';
-import type { ClientFlags, Kubeconfig } from '../client/requests.ts';
+import { readTextFile } from '../host/text-file.ts';
 
 export interface Credentials {
   readonly path: string;
@@ -24,32 +27,42 @@ const caField = 'certificate-authority-data';
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 export function openCredentials(flags: ClientFlags): Credentials {
-  const [contextName] = openClient(flags).contexts;
-  const path = realpathSync(findKubeconfig(flags)), config = readYamlFile(path) as unknown as Kubeconfig;
-  const context = config.contexts.find(({ name }) => name === contextName)?.context;
-  const userAt = config.users.findIndex(({ name }) => name === context?.user);
-  const ca = config.clusters.find(({ name }) => name === context?.cluster)?.cluster[caField];
-  const document = parseDocument(readFileSync(path, 'utf8'));
+  const credentials = findCredentials(flags);
+  if (credentials !== null) return credentials;
+  throw new Error('this command needs a kubeconfig with a client certificate, such as the one in a member\'s directory');
+}
+
+/** Null if the context signs in another way, such as with a token. */
+export function findCredentials(flags: ClientFlags): Credentials | null {
+  const config = readKubeconfig(findKubeconfigs(flags)), { cluster, user } = config.context(flags.context);
+  const pem = user && pemOf(user, 'client-certificate');
+  if (user === undefined || pem === undefined) return null;
+  const path = realpathSync(user.path);
+  // Each peer has an entry. They are told from those of other clusters by their CA.
+  const clusters = config.clusters.filter(({ fields }) => textAt(fields, caField) === textAt(cluster.fields, caField));
+  const readDocuments = (): Map<string, Document> =>
+    new Map([user, ...clusters].map((entry) => [entry.path, parseDocument(readTextFile(entry.path))]));
   return {
     path,
-    certificate: new X509Certificate(Buffer.from(config.users[userAt]?.user['client-certificate-data'] ?? '', 'base64')),
+    certificate: new X509Certificate(pem),
     managed: basename(path) === 'kubeconfig' && existsSync(join(dirname(path), 'identity.key')),
     checkWritable() {
-      accessSync(dirname(path), constants.W_OK);
-      if (document.errors.length > 0 || !document.hasIn(['users', userAt, 'user', 'client-key-data'])) {
-        throw new Error(`can't edit ${path}; use a copy made with \`kubectl config view --flatten\``);
+      const documents = readDocuments();
+      const isInline = textAt(cluster.fields, caField) !== ''
+        && documents.get(user.path)?.hasIn(['users', user.index, 'user', 'client-key-data']) === true;
+      for (const [file, { errors }] of documents) {
+        accessSync(dirname(realpathSync(file)), constants.W_OK);
+        if (errors.length > 0 || !isInline) throw new Error(`can't edit ${file}; use a copy made with \`kubectl config view --flatten\``);
       }
     },
-    replace(caBundle, user) {
-      // Each peer has an entry. They are told from those of other clusters by their CA.
-      for (const [at, { cluster }] of config.clusters.entries()) {
-        if (cluster[caField] === ca) document.setIn(['clusters', at, 'cluster', caField], base64(caBundle));
+    replace(caBundle, keys) {
+      const documents = readDocuments();
+      for (const entry of clusters) documents.get(entry.path)?.setIn(['clusters', entry.index, 'cluster', caField], base64(caBundle));
+      if (keys !== undefined) {
+        documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-certificate-data'], base64(keys.cert));
+        documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-key-data'], base64(keys.key));
       }
-      if (user !== undefined) {
-        document.setIn(['users', userAt, 'user', 'client-certificate-data'], base64(user.cert));
-        document.setIn(['users', userAt, 'user', 'client-key-data'], base64(user.key));
-      }
-      replaceFile(path, document.toString({ lineWidth: 0 }));
+      for (const [file, document] of documents) replaceFile(realpathSync(file), document.toString({ lineWidth: 0 }));
     },
   };
 }

@@ -2,12 +2,11 @@
 
 import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
-import { kubeconfigEndpoint } from '../client/kubeconfig.ts';
+import { endpointOf } from '../client/kubeconfig.ts';
 import { startGateway } from '../dashboard/gateway.ts';
 import type { Gateway } from '../dashboard/gateway.ts';
 import { createRehearsals } from '../dashboard/rehearsals.ts';
 import { createUpstream, overviewPath } from '../dashboard/upstream.ts';
-import { findKubeconfig } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 
 export interface DashboardFlags extends ClientFlags { readonly port?: number; readonly open?: boolean }
@@ -24,16 +23,15 @@ export async function dashboard(flags: DashboardFlags): Promise<void> {
 
 /** Serves the dashboard until this process exits. */
 export async function serveDashboard(flags: DashboardFlags): Promise<Gateway> {
-  const kubeconfig = findKubeconfig(flags);
-  const upstream = createUpstream(kubeconfigEndpoint(kubeconfig, flags.context));
+  const upstream = createUpstream(endpointOf(flags));
   const { status } = await upstream(overviewPath);
-  if (status === 401) throw new Error(`Unauthorized: the credentials in ${kubeconfig} have expired or were revoked`);
+  if (status === 401) throw new Error('Unauthorized: the kubeconfig\'s credentials have expired or were revoked');
   if (status === 403 || status === 404) throw new Error('this cluster has no dashboard; upgrade its peers first');
 
   const rehearsals = createRehearsals([
     '--disable-warning=ExperimentalWarning', join(import.meta.dirname, `shoal${extname(import.meta.url)}`),
-    'rehearse', '--output=json', `--kubeconfig=${kubeconfig}`,
-    ...flags.context === undefined ? [] : [`--context=${flags.context}`],
+    'rehearse', '--output=json',
+    ...(['kubeconfig', 'dir', 'context'] as const).flatMap((flag) => (flags[flag] === undefined ? [] : [`--${flag}=${flags[flag]}`])),
   ]);
   const listen = (port: number): Promise<Gateway> => startGateway({ port, upstream, rehearsals, printLink });
   const gateway = await listen(flags.port ?? defaultPort).catch(({ code }: NodeJS.ErrnoException) => {

@@ -6,10 +6,9 @@ import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { createClient } from '../../sdk/client.ts';
 import type { Client } from '../../sdk/client.ts';
-import { kubeconfigEndpoint } from '../client/kubeconfig.ts';
+import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { duration } from './arguments.ts';
-import { findKubeconfig } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { addressesOf, install, obstacleOf, uninstall } from './ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from './ingress/manifest.ts';
@@ -58,7 +57,7 @@ async function disable(flags: WaitFlags): Promise<void> {
 }
 
 const clientFor = (flags: ClientFlags): Client =>
-  createClient(createHttpTransport(kubeconfigEndpoint(findKubeconfig(flags), flags.context)), 'shoal-ingress');
+  createClient(createHttpTransport(endpointOf(flags)), 'shoal-ingress');
 
 async function waitFor({ timeout }: WaitFlags, look: () => Promise<string | null>, done: string): Promise<void> {
   const progress = createProgress();

@@ -6,7 +6,7 @@ import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
-import { openCredentials } from './credentials.ts';
+import { findCredentials } from './credentials.ts';
 
 export async function leave(
   name: string | undefined, flags: ClientFlags & { readonly yes?: boolean },
@@ -15,11 +15,11 @@ export async function leave(
   const client = openClient(name === undefined ? { ...flags, server: openClient(flags).server } : flags);
   const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
   const member = status.members.find((each) => each.name === wanted);
-  const { certificate, managed, path } = openCredentials(flags);
-  const revokesCaller = !managed && owningPeer(certificate) === member?.id;
+  const credentials = findCredentials(flags);
+  const revokesCaller = credentials !== null && !credentials.managed && owningPeer(credentials.certificate) === member?.id;
   if (flags.yes !== true && member !== undefined && (member.liveness !== 'dead' || revokesCaller)) {
     if (revokesCaller) {
-      console.log(`${path} was copied from ${wanted} and will be revoked. To keep it, run \`shoal certs renew\` first.`);
+      console.log(`${credentials.path} was copied from ${wanted} and will be revoked. To keep it, run \`shoal certs renew\` first.`);
     }
     await agreed(wanted, `${wanted} will be removed from the cluster permanently, along with its pods. `);
   }

@@ -5,7 +5,6 @@ import type { Command } from 'commander';
 import { messageOf } from '../../sdk/environment.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { number, WrongCall } from './arguments.ts';
-import { findKubeconfig } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { sim } from './sim.ts';
 
@@ -40,10 +39,10 @@ async function rehearse(file: string | undefined, flags: RehearseFlags): Promise
 async function readLiveCluster(flags: ClientFlags): Promise<Inventory> {
   const { createClient } = await import('../../sdk/client.ts');
   const { readInventory } = await import('../../sdk/inventory.ts');
-  const { kubeconfigEndpoint } = await import('../client/kubeconfig.ts');
+  const { endpointOf } = await import('../client/kubeconfig.ts');
   const { createHttpTransport } = await import('../client/transport.ts');
   try {
-    const transport = createHttpTransport(kubeconfigEndpoint(findKubeconfig(flags), flags.context));
+    const transport = createHttpTransport(endpointOf(flags));
     return await readInventory(createClient(transport, 'shoal-rehearse'));
   } catch (error) {
     // Exit code 1 would say that a weakness was found.

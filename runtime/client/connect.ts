@@ -7,8 +7,7 @@ import type { Controller } from '../../sdk/controller.ts';
 import type { Clock, Transport } from '../../sdk/environment.ts';
 import { startController } from '../../sdk/start.ts';
 import type { RunningController } from '../../sdk/start.ts';
-import { findKubeconfig } from './requests.ts';
-import { inClusterEndpoint, kubeconfigEndpoint } from './kubeconfig.ts';
+import { endpointOf, inClusterEndpoint } from './kubeconfig.ts';
 import { createHttpTransport } from './transport.ts';
 
 export interface ConnectOptions {
@@ -41,5 +40,5 @@ export function runController(controller: Controller, options: ControllerOptions
 
 function transportFor(options: ConnectOptions): Transport {
   const inPod = options.kubeconfig || options.context || process.env['KUBECONFIG'] ? null : inClusterEndpoint();
-  return createHttpTransport(inPod ?? kubeconfigEndpoint(findKubeconfig(options), options.context));
+  return createHttpTransport(inPod ?? endpointOf(options));
 }

@@ -1,71 +1,129 @@
 // Finds the API servers and credentials that a kubeconfig, or a pod's service account, provides.
 
-import { readFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { readYamlFile } from '../host/yaml-file.ts';
+import { readTextFile } from '../host/text-file.ts';
+import { createExecPlugin } from './exec-plugin.ts';
+import type { ExecPlugin } from './exec-plugin.ts';
+import { findKubeconfigs, readKubeconfig } from './kubeconfig-files.ts';
+import type { Context, Entry, KubeconfigFlags } from './kubeconfig-files.ts';
 
 export interface Endpoint {
   /** The first is tried first. */
   readonly servers: readonly string[];
   /** Read for each request, because tokens and certificates are rotated. */
   credentials(): Credentials;
+  /** Call after a 401, so that a credential plugin is asked again. */
+  rejected?(): void;
 }
 
-interface Credentials {
+export interface KubeconfigEndpoint extends Endpoint {
+  /** The chosen context, then those of the cluster's other peers. */
+  readonly contexts: readonly string[];
+}
+
+export interface Credentials {
   readonly ca: Buffer | undefined;
   readonly cert?: Buffer | undefined;
   readonly key?: Buffer | undefined;
   readonly servername?: string | undefined;
   readonly token: string;
+  readonly insecure?: boolean;
+  readonly proxyUrl?: string;
+  /** For basic authentication and impersonation. */
+  readonly headers?: Readonly<Record<string, string | string[]>>;
 }
 
-const unsupported = ['exec', 'auth-provider', 'username', 'as', 'proxy-url', 'insecure-skip-tls-verify'];
 const serviceAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
-export function kubeconfigEndpoint(path: string, contextName: string | undefined): Endpoint {
-  const config = readYamlFile(path);
-  const name = contextName ?? textAt(config, 'current-context');
-  const { cluster, user } = contextOf(config, name);
-  const server = textAt(cluster, 'server');
-  if (cluster === undefined) throw new Error(`${path} has no context "${name}"; choose one with --context`);
-  if (!/^https?:\/\//.test(server)) throw new Error(`${path}: the server of "${name}" must be an http or https URL`);
-  const field = unsupported.find((key) => at(user, key) || at(cluster, key));
-  if (field !== undefined) {
-    throw new Error(`${path}: "${field}" is not supported; use a client certificate, a token, or \`kubectl proxy\``);
+/** It leads to the cluster's other peers too, unless `flags` names a context or a server. */
+export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
+  const paths = findKubeconfigs(flags), config = readKubeconfig(paths), context = config.context(flags.context);
+  const server = flags.server ?? serverOf(context);
+  if (!/^https?:\/\//.test(server)) {
+    throw new Error(`${context.cluster.path}: the server of "${context.name}" must be an http or https URL`);
   }
-  // Shoal writes a context for each peer. They share the CA and the client certificate.
-  const authority = textAt(cluster, 'certificate-authority-data');
-  const canFailOver = contextName === undefined && authority !== '' && textAt(user, 'client-certificate-data') !== '';
-  const peers = listAt(config, 'contexts').map((context) => contextOf(config, textAt(context, 'name')))
-    .filter((other) => canFailOver && other.user === user)
-    .filter((other) => at(other.cluster, 'certificate-authority-data') === authority)
-    .map((other) => textAt(other.cluster, 'server'));
-  return { servers: [...new Set([server, ...peers])], credentials: () => readCredentials(path, name) };
-}
-
-function contextOf(config: unknown, name: string): { cluster: unknown; user: unknown } {
-  const entry = (section: string, wanted: string): unknown =>
-    at(listAt(config, `${section}s`).find((each) => textAt(each, 'name') === wanted), section);
-  const context = entry('context', name);
-  return { cluster: entry('cluster', textAt(context, 'cluster')), user: entry('user', textAt(context, 'user')) };
-}
-
-function readCredentials(path: string, contextName: string): Credentials {
-  const { cluster, user } = contextOf(readYamlFile(path), contextName);
-  function bytes(section: unknown, key: string): Buffer | undefined {
-    const inline = textAt(section, `${key}-data`), file = textAt(section, key);
-    if (inline !== '') return Buffer.from(inline, 'base64');
-    return file === '' ? undefined : readFileSync(resolve(dirname(path), file));
-  }
+  const peers = config.contexts.filter((other) => other !== context && isSameCluster(context, other));
+  const isPinned = flags.context !== undefined || flags.server !== undefined;
+  const plugin = createExecPlugin();
   return {
-    ca: bytes(cluster, 'certificate-authority'),
-    cert: bytes(user, 'client-certificate'),
-    key: bytes(user, 'client-key'),
-    servername: textAt(cluster, 'tls-server-name') || undefined,
-    token: bytes(user, 'tokenFile')?.toString().trim() ?? textAt(user, 'token'),
+    servers: [...new Set([server, ...isPinned ? [] : peers.map(serverOf)])],
+    contexts: [context, ...peers].map(({ name }) => name),
+    // A peer deletes its kubeconfig when it leaves.
+    credentials: () => credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin),
+    rejected: plugin.forget,
   };
+}
+
+export function kubeconfigEndpoint(path: string, contextName: string | undefined): Endpoint {
+  return endpointOf({ kubeconfig: path, ...contextName === undefined ? {} : { context: contextName } });
+}
+
+const serverOf = ({ cluster }: Context): string => textAt(cluster.fields, 'server');
+
+/**
+ * Shoal writes a context for each peer, and each cluster has a CA of its own. Any other CA may sign for several
+ * clusters, which must not get each other's tokens.
+ */
+function isSameCluster(context: Context, other: Context): boolean {
+  const [authority = '', theirs] = [context, other].map(({ cluster }) => textAt(cluster.fields, 'certificate-authority-data'));
+  if (authority === '' || authority !== theirs) return false;
+  return isShoalAuthority(authority) || (other.user === context.user && textAt(context.user?.fields, 'client-certificate-data') !== '');
+}
+
+function isShoalAuthority(base64: string): boolean {
+  try {
+    return new X509Certificate(Buffer.from(base64, 'base64')).subject.split('\n').includes('CN=shoal-ca');
+  } catch {
+    return false;
+  }
+}
+
+function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin): Credentials {
+  const ca = pemOf(cluster, 'certificate-authority'), servername = textAt(cluster.fields, 'tls-server-name') || undefined;
+  const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true, proxyUrl = textAt(cluster.fields, 'proxy-url');
+  if (!/^$|^https?:\/\//.test(proxyUrl)) {
+    throw new Error(`${cluster.path}: only an http or https proxy-url is supported; use \`kubectl proxy\``);
+  }
+  const connection = { ca, servername, insecure, proxyUrl };
+  if (user === undefined) return { ...connection, token: '' };
+  const own = { cert: pemOf(user, 'client-certificate'), key: pemOf(user, 'client-key'), token: tokenOf(user) };
+  const usesPlugin = Boolean(at(user.fields, 'exec')) && own.token === '' && own.cert === undefined;
+  const identity = !usesPlugin ? own : plugin.credentials(user, {
+    'server': textAt(cluster.fields, 'server'), 'certificate-authority-data': ca?.toString('base64'),
+    'tls-server-name': servername, 'insecure-skip-tls-verify': insecure,
+    'config': at(listAt(cluster.fields, 'extensions').find((each) => textAt(each, 'name') === 'client.authentication.k8s.io/exec'), 'extension'),
+  });
+  return { ...connection, ...identity, headers: headersOf(user.fields) };
+}
+
+/** From `FIELD-data`, or from the file that `FIELD` names. */
+export function pemOf({ path, fields }: Entry, field: string): Buffer | undefined {
+  const inline = textAt(fields, `${field}-data`), file = textAt(fields, field);
+  if (inline !== '') return Buffer.from(inline, 'base64');
+  return file === '' ? undefined : Buffer.from(readTextFile(resolve(dirname(path), file)));
+}
+
+function tokenOf({ name, path, fields }: Entry): string {
+  const file = textAt(fields, 'tokenFile'), provider = at(fields, 'auth-provider');
+  if (file !== '') return readTextFile(resolve(dirname(path), file)).trim();
+  const token = textAt(fields, 'token') || textAt(at(provider, 'config'), 'id-token');
+  if (provider && token === '') throw new Error(`${path}: the auth-provider of user "${name}" has no id-token; run kubectl once to get one`);
+  return token.trim();
+}
+
+function headersOf(user: unknown): Record<string, string | string[]> {
+  const username = textAt(user, 'username');
+  const extras = Object.entries(at(user, 'as-user-extra') ?? {})
+    .map(([key, values]) => [`impersonate-extra-${encodeURIComponent(key)}`, [values].flat().map(String)] as const);
+  return Object.fromEntries([
+    ['authorization', username && `Basic ${Buffer.from(`${username}:${textAt(user, 'password')}`).toString('base64')}`] as const,
+    ['impersonate-user', textAt(user, 'as')] as const, ['impersonate-uid', textAt(user, 'as-uid')] as const,
+    ['impersonate-group', listAt(user, 'as-groups').map(String)] as const, ...extras,
+  ].filter(([, value]) => value.length > 0));
 }
 
 /** Null outside a pod. */

@@ -1,22 +1,13 @@
-// A small client of the Kubernetes API for the command line: one request at a time, with the certificate of a
-// kubeconfig that Shoal wrote.
+// A small client of the Kubernetes API for the command line: one request at a time.
 
-import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
-import { delimiter, join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { defaultDir } from '../host/default-dir.ts';
-import { readYamlFile } from '../host/yaml-file.ts';
+import type { KubeconfigFlags } from './kubeconfig-files.ts';
+import { endpointOf } from './kubeconfig.ts';
+import type { Endpoint } from './kubeconfig.ts';
+import { openRequest } from './open-request.ts';
 
-export interface ClientFlags {
-  readonly kubeconfig?: string;
-  /** A peer's directory, or that of `shoal dev`: its kubeconfig is used. */
-  readonly dir?: string;
-  readonly context?: string;
-  /** Instead of the context's: another peer of the same cluster. */
-  readonly server?: string;
-}
+export type ClientFlags = KubeconfigFlags;
 
 export interface Answer {
   readonly status: number;
@@ -43,42 +34,10 @@ const failoverMs = 3_000;
 /** The request was never sent, so it is safe to send it to another member. */
 class NotConnected extends Error {}
 
-export interface Kubeconfig {
-  readonly 'current-context': string;
-  readonly contexts: readonly { readonly name: string;
-    readonly context: { readonly cluster: string; readonly user: string } }[];
-  readonly clusters: readonly { readonly name: string;
-    readonly cluster: { readonly server: string; readonly 'certificate-authority-data'?: string } }[];
-  readonly users: readonly { readonly name: string;
-    readonly user: { readonly 'client-certificate-data'?: string; readonly 'client-key-data'?: string } }[];
-}
-
 /** Tries the cluster's members in turn, unless `flags` names a context or a server. */
 export function openClient(flags: ClientFlags): Client {
-  const path = findKubeconfig(flags);
-  const config = readYamlFile(path) as unknown as Kubeconfig;
-  const wanted = flags.context ?? config['current-context'];
-  const context = config.contexts.find((each) => each.name === wanted);
-  const cluster = config.clusters.find((each) => each.name === context?.context.cluster)?.cluster;
-  const user = config.users.find((each) => each.name === context?.context.user)?.user;
-  if (cluster === undefined || user === undefined) throw new Error(`${path} has no context "${wanted}"`);
-  if (user['client-certificate-data'] === undefined || cluster['certificate-authority-data'] === undefined) {
-    throw new Error(`${path} was not written by Shoal: "${wanted}" has no certificates in it`);
-  }
-  const server = flags.server ?? cluster.server;
-  const decode = (text = ''): Buffer => Buffer.from(text, 'base64');
-  const tls = {
-    ca: decode(cluster['certificate-authority-data']),
-    cert: decode(user['client-certificate-data']), key: decode(user['client-key-data']),
-  };
-  // A merged kubeconfig also has contexts for other clusters.
-  const others = config.contexts.flatMap(({ name, context: { cluster: clusterName } }) => {
-    const other = config.clusters.find((each) => each.name === clusterName)?.cluster;
-    const isSameCluster = other?.['certificate-authority-data'] === cluster['certificate-authority-data'];
-    return other !== undefined && name !== wanted && isSameCluster ? [{ name, server: other.server }] : [];
-  });
-  const isPinned = flags.context !== undefined || flags.server !== undefined;
-  let servers = new Set([server, ...isPinned ? [] : others.map((other) => other.server)]);
+  const endpoint = endpointOf(flags), [server = ''] = endpoint.servers;
+  let servers = new Set(endpoint.servers);
   async function send(method: string, path: string, body?: unknown): Promise<Answer> {
     const response = await open(method, path, body), warning = String(response.headers['warning'] ?? '');
     return { status: response.statusCode ?? 0, body: await readText(response), warning };
@@ -87,7 +46,7 @@ export function openClient(flags: ClientFlags): Client {
     const failures: string[] = [];
     for (const candidate of servers) {
       try {
-        const answer = await exchange(new URL(path, candidate), method, tls, body, servers.size > 1 ? failoverMs : timeoutMs);
+        const answer = await exchange(endpoint, candidate, { method, path, body }, servers.size > 1 ? failoverMs : timeoutMs);
         servers = new Set([candidate, ...servers]);
         return answer;
       } catch (error) {
@@ -99,7 +58,7 @@ export function openClient(flags: ClientFlags): Client {
   }
   return {
     server, send,
-    contexts: [wanted, ...others.map(({ name }) => name)],
+    contexts: endpoint.contexts,
     async json<T>(method: string, path: string, body?: unknown): Promise<T> {
       const { status, body: text } = await send(method, path, body);
       if (status >= 400) throw errorOf(status, text);
@@ -124,37 +83,25 @@ function errorOf(status: number, body: string): Error {
 }
 
 function exchange(
-  url: URL, method: string, tls: { ca: Buffer; cert: Buffer; key: Buffer }, body: unknown, connectMs: number,
+  endpoint: Endpoint, server: string, { method, path, body }: { method: string; path: string; body: unknown }, connectMs: number,
 ): Promise<IncomingMessage> {
   return new Promise((done, fail) => {
     const text = body === undefined ? null : JSON.stringify(body);
     const patch = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const headers = { accept: 'application/json', ...text === null ? {} : { 'content-type': patch } };
-    const outgoing = request(url, { method, ...tls, headers, timeout: timeoutMs, agent: false }, done);
+    const outgoing = openRequest(endpoint, server, path, { method, headers, timeout: timeoutMs, agent: false }).on('response', done);
     let isConnected = false;
     const giveUp = (): void => void outgoing.destroy(new Error('timed out'));
     const timer = setTimeout(giveUp, connectMs).unref();
-    outgoing.on('socket', (socket) => socket.once('secureConnect', () => {
+    const connected = (): void => {
       isConnected = true;
       clearTimeout(timer);
-    }));
+    };
+    // A socket that goes through a proxy is handed over connected.
+    outgoing.on('socket', (socket) =>
+      (socket.connecting ? socket.once(server.startsWith('https:') ? 'secureConnect' : 'connect', connected) : connected()));
     outgoing.on('timeout', giveUp);
-    outgoing.on('error', ({ message }) => fail(new (isConnected ? Error : NotConnected)(`${url.host}: ${message}`)));
+    outgoing.on('error', ({ message }) => fail(new (isConnected ? Error : NotConnected)(`${new URL(server).host}: ${message}`)));
     outgoing.end(text ?? undefined);
   });
-}
-
-export function findKubeconfig({ kubeconfig, dir }: ClientFlags): string {
-  if (kubeconfig !== undefined) return kubeconfig;
-  if (dir !== undefined) {
-    if (existsSync(join(dir, 'kubeconfig'))) return join(dir, 'kubeconfig');
-    throw new Error(`no readable kubeconfig in ${dir}; --dir takes the directory of a member or of \`shoal dev\``);
-  }
-  // Like kubectl's, it may name several. Where none is there, another cluster would be asked in its place.
-  const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
-  const candidates = named.length > 0 ? named : ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig')];
-  const found = candidates.find((path) => existsSync(path));
-  if (found !== undefined) return found;
-  throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
-    : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
 }

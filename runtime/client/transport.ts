@@ -1,31 +1,26 @@
 // The library's transport to a real cluster. When a server fails, later requests go to the next one.
 
-import http from 'node:http';
-import https from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { messageOf } from '../../sdk/environment.ts';
 import type { HttpRequest, HttpResponse, Transport } from '../../sdk/environment.ts';
 import { sdkLimits } from '../../sdk/limits.ts';
 import type { Endpoint } from './kubeconfig.ts';
+import { openRequest } from './open-request.ts';
 
-export function createHttpTransport({ servers, credentials }: Endpoint): Transport {
+export function createHttpTransport(endpoint: Endpoint): Transport {
+  const { servers } = endpoint;
   let current = 0;
 
-  function open({ method, path, body, contentType }: HttpRequest, signal: AbortSignal): Promise<http.IncomingMessage> {
+  function open({ method, path, body, contentType }: HttpRequest, signal: AbortSignal): Promise<IncomingMessage> {
     const tried = current;
     const failOver = (): void => {
       if (current === tried) current = (tried + 1) % servers.length;
     };
     return new Promise((resolve, reject) => {
-      const url = new URL(`${servers[tried]?.replace(/\/$/, '')}${path}`);
-      const isSecure = url.protocol === 'https:';
-      const { token, ...tls } = credentials();
-      const headers = {
-        accept: 'application/json',
-        ...contentType === undefined ? {} : { 'content-type': contentType },
-        ...token === '' || !isSecure ? {} : { authorization: `Bearer ${token}` },
-      };
-      const outgoing = (isSecure ? https : http).request(url, { method, headers, signal, ...tls });
+      const server = servers[tried] ?? '';
+      const headers = { accept: 'application/json', ...contentType === undefined ? {} : { 'content-type': contentType } };
+      const outgoing = openRequest(endpoint, server, path, { method, headers, signal });
       let answered = false;
       outgoing.on('response', (response) => {
         answered = true;
@@ -34,7 +29,7 @@ export function createHttpTransport({ servers, credentials }: Endpoint): Transpo
       });
       outgoing.on('error', (error) => {
         if (!answered) failOver();
-        reject(new Error(`cannot reach ${url.host}: ${signal.aborted ? 'no answer in time' : messageOf(error)}`));
+        reject(new Error(`cannot reach ${new URL(server).host}: ${signal.aborted ? 'no answer in time' : messageOf(error)}`));
       });
       outgoing.end(body);
     });

@@ -14,7 +14,7 @@ const cuts = 3, writesBetweenCuts = 100, recordsBetweenCuts = 20;
 
 /** Acknowledges each record, once it is synced, in a file that is not on the disk. */
 const recorder = `while read id < /proc/sys/kernel/random/uuid; do
-  echo $id >> /data/records && /bin/busybox fsync /data/records /data && echo $id >> /outside/acknowledged
+  echo $id >> /data/records && /bin/busybox sync /data/records /data && echo $id >> /outside/acknowledged
   /bin/busybox usleep 50000
 done`;
 

@@ -17,6 +17,7 @@ import {
 import type { KeyObject } from 'node:crypto';
 import { open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { textOf } from '../../host/text-file.ts';
 import { syncDirectory } from './files.ts';
 
 export interface Seal {
@@ -39,11 +40,11 @@ export const sealBytes = headBytes + tagBytes + endBytes;
 
 /** The keys in this file, which is made with a new key if it is not there and `found` says that it may be. */
 export async function openSeal(path: string, found: () => Promise<boolean>): Promise<Seal> {
-  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;
   });
-  if (text !== null) return createSeal(keysIn(text, path));
+  if (bytes !== null) return createSeal(keysIn(textOf(bytes, path), path));
   if (!await found()) {
     throw new Error(`${path} is missing: it holds the key that this peer's data was encrypted with. Restore it `
       + 'from a backup; without it, the data cannot be read, and the peer must come '

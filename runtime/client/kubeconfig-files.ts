@@ -1,0 +1,89 @@
+// Finds kubeconfig files and merges them as kubectl does: the first file to define a name wins.
+
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { defaultDir } from '../host/default-dir.ts';
+import { readYamlDocuments } from '../host/yaml-file.ts';
+
+export interface KubeconfigFlags {
+  readonly kubeconfig?: string;
+  /** A peer's directory, or that of `shoal dev`: its kubeconfig is used. */
+  readonly dir?: string;
+  readonly context?: string;
+  /** Instead of the context's: another peer of the same cluster. */
+  readonly server?: string;
+}
+
+export interface Entry {
+  readonly name: string;
+  /** The file that defines it, which relative paths start from. */
+  readonly path: string;
+  /** Its position in that file's list. */
+  readonly index: number;
+  readonly fields: unknown;
+}
+
+export interface Context { readonly name: string; readonly cluster: Entry; readonly user: Entry | undefined }
+
+export interface MergedKubeconfig {
+  readonly clusters: readonly Entry[];
+  /** Those whose cluster is defined. */
+  readonly contexts: readonly Context[];
+  /** The current context by default. Throws an error that says what is missing. */
+  context(name?: string): Context;
+}
+
+export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
+  const files = paths.map((path) => ({ path, config: readConfig(path) }));
+  const entries = (section: string): Entry[] => files
+    .flatMap(({ path, config }) => listAt(config, `${section}s`)
+      .map((entry, index) => ({ name: textAt(entry, 'name'), path, index, fields: at(entry, section) })))
+    .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
+  const [clusters, users, named] = [entries('cluster'), entries('user'), entries('context')];
+  const find = (list: readonly Entry[], name: string): Entry | undefined => list.find((entry) => entry.name === name);
+  const contexts = named.flatMap(({ name, fields }) => {
+    const cluster = find(clusters, textAt(fields, 'cluster'));
+    return cluster === undefined ? [] : [{ name, cluster, user: find(users, textAt(fields, 'user')) }];
+  });
+  const current = files.map(({ config }) => textAt(config, 'current-context')).find((name) => name !== '');
+  const where = paths.join(delimiter);
+  const advice = named.length === 0 ? '' : `; choose one with --context: ${named.map(({ name }) => name).join(', ')}`;
+
+  function context(name = current): Context {
+    if (name === undefined) throw new Error(`${where} has no ${named.length === 0 ? 'contexts' : 'current-context'}${advice}`);
+    const entry = find(named, name), found = contexts.find((each) => each.name === name);
+    if (entry === undefined) throw new Error(`${where} has no context "${name}"${advice}`);
+    const lacks = (section: string): Error =>
+      new Error(`${where} has no ${section} "${textAt(entry.fields, section)}", which the context "${name}" refers to`);
+    if (found === undefined) throw lacks('cluster');
+    if (found.user === undefined && textAt(entry.fields, 'user') !== '') throw lacks('user');
+    return found;
+  }
+
+  return { clusters, contexts, context };
+}
+
+/** An empty file defines nothing, as for kubectl. */
+function readConfig(path: string): unknown {
+  if (!existsSync(path)) throw new Error(`the kubeconfig ${path} does not exist`);
+  const [config = null, ...more] = readYamlDocuments(path);
+  if (typeof config !== 'object' || Array.isArray(config)) throw new Error(`${path} is not a kubeconfig`);
+  if (more.length > 0) throw new Error(`${path} has ${more.length + 1} YAML documents; expected one`);
+  return config;
+}
+
+export function findKubeconfigs({ kubeconfig, dir }: KubeconfigFlags): [string, ...string[]] {
+  if (kubeconfig !== undefined) return [kubeconfig];
+  if (dir !== undefined) {
+    if (existsSync(join(dir, 'kubeconfig'))) return [join(dir, 'kubeconfig')];
+    throw new Error(`no readable kubeconfig in ${dir}; --dir takes the directory of a member or of \`shoal dev\``);
+  }
+  // If none of the named files exists, the defaults would lead to another cluster.
+  const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
+  const candidates = named.length > 0 ? named : ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig')];
+  const [first, ...rest] = candidates.filter((path) => existsSync(path));
+  if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
+  throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
+    : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
+}
