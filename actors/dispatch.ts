@@ -39,6 +39,7 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
       case 'fact-saved': return event.name === incarnationFact ? core.runs.saved() : undefined;
       case 'persisted': case 'snapshot-saved': case 'disk-failed':
         replication.log.disk(event);
+        membership.persisted();
         return catchUp.persisted();
 
       case 'message': return memberFrame(event.from, event.frame);

@@ -77,7 +77,8 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   /** Voters that came back without a log were made learners then: their beats may be of before. */
   const restedMs = new Map<PeerId, number>();
   let transferredMs = -Infinity, confirming = 0;
-  let asked: { readonly peer: PeerId; readonly sinceMs: number; answered: boolean } | null = null;
+  /** The learners that are about to be promoted. */
+  const asked = new Map<PeerId, { readonly sinceMs: number; answered: boolean }>();
   let members: readonly LogMember[] = [], own: LogMember | null = null;
   let committed = true;
   let view: RoleView | null = null;
@@ -104,12 +105,11 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       ?? nextChange(members, live, caughtUp, core.self, domainsOf(core.state, members));
     if (next === null) return raiseLevel();
     const before = new Set(members.filter(({ voter }) => voter).map(({ id }) => id));
-    const promoted = next.find(({ id, voter }) => voter && !before.has(id));
-    if (promoted !== undefined) {
-      if (!speaks(promoted.id)) return;
-      // One answer, one vote: if the log takes it back, the member has to speak again.
-      asked = null;
-    }
+    const promoted = next.filter(({ id, voter }) => voter && !before.has(id)).map(({ id }) => id);
+    for (const peer of asked.keys()) if (!promoted.includes(peer)) asked.delete(peer);
+    if (promoted.filter((peer) => !speaks(peer)).length > 0) return;
+    // One answer, one vote: if the log takes it back, the member has to speak again.
+    asked.clear();
     consensus.feed({ type: 'propose-config', members: next });
   }
 
@@ -135,9 +135,9 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
    * takes a while to find out that a member is gone, and once a vote is given to it every commit may need it.
    */
   function speaks(peer: PeerId): boolean {
-    const answered = asked?.peer === peer && asked.answered && core.now() - asked.sinceMs < reviewMs;
-    if (answered) return true;
-    asked = { peer, sinceMs: core.now(), answered: false };
+    const question = asked.get(peer);
+    if (question !== undefined && core.now() - question.sinceMs < reviewMs) return question.answered;
+    asked.set(peer, { sinceMs: core.now(), answered: false });
     spread.ask(peer);
     return false;
   }
@@ -280,8 +280,9 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       if (first || members.filter(({ voter }) => voter).length < votersFor(members.length)) review();
     },
     heard(peer) {
-      if (asked === null || asked.peer !== peer || asked.answered) return;
-      asked.answered = true;
+      const question = asked.get(peer);
+      if (question === undefined || question.answered) return;
+      question.answered = true;
       review();
     },
     joinMessage(from, message) {

@@ -1,7 +1,8 @@
 // The membership subsystem: joins a cluster, admits and removes others, and tells the network who they are.
 
-import type { PeerId } from '../../cluster/ids.ts';
+import type { Index, PeerId } from '../../cluster/ids.ts';
 import { epochOf } from '../../cluster/log/recover.ts';
+import { votersFor } from '../../cluster/log/voters.ts';
 import type { JoinMessage } from '../../cluster/messages.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
@@ -15,6 +16,7 @@ import { createJoining } from './joining.ts';
 import type { Joining } from './joining.ts';
 import { createMembers } from './members.ts';
 import type { Members } from './members.ts';
+import { createNotices } from './notices.ts';
 import { createSearch } from './search.ts';
 import { obstacle } from './wishes.ts';
 
@@ -31,6 +33,8 @@ export interface Membership
   joinMessage(from: PeerId, message: JoinMessage): void;
   dialled(address: string, peer: PeerId | null, error: string | null): void;
   disconnected(peer: PeerId): void;
+  /** The disk finished a write. */
+  persisted(): void;
 }
 
 export interface MembershipHooks {
@@ -52,8 +56,11 @@ export function createMembership(
   /** The directory came from the member that admitted this peer, and is newer than the log being replayed. */
   let listedByAdmitter = false;
   let membersEpoch = epochOf(log.describe().term);
+  /** Send the leader a heartbeat as soon as this index is on disk. */
+  let reportAtIndex: Index | null = null;
 
   const directory = createDirectory(initial);
+  const notices = createNotices(core, replication, directory);
   const departures = createDepartures(core, () => setMembers(directory.list()));
   const members = createMembers(core, log, gossip, initial, {
     clusterId: hooks.clusterId,
@@ -104,7 +111,23 @@ export function createMembership(
     const current = log.isCaughtUp();
     if (next.length > 0 && (current || (listed && !listedByAdmitter))) setMembers(next);
     members.changed(next, committed);
+    if (listed && committed && current) notices.members(next);
     if (!listed && committed && current && hooks.isMember()) removed();
+  }
+
+  /** The leader promotes only learners that have stored the latest admission, and learns that from heartbeats. */
+  function configurationCommitted(next: readonly LogMember[], at: Index): void {
+    members.committed(next, at);
+    const voters = next.filter(({ voter }) => voter);
+    const isAwaited = voters.length < votersFor(next.length) && !voters.some(({ id }) => id === core.self);
+    reportAtIndex = isAwaited ? at : null;
+    if (isAwaited) core.defer(reportIfStored);
+  }
+
+  function reportIfStored(): void {
+    if (reportAtIndex === null || log.durable() < reportAtIndex) return;
+    reportAtIndex = null;
+    gossip.beatNow();
   }
 
   function setMembers(next: readonly LogMember[]): void {
@@ -129,10 +152,14 @@ export function createMembership(
   return {
     listener: {
       changed: configurationChanged,
-      committed: members.committed,
+      committed: configurationCommitted,
       replaced: members.replaced,
-      role: members.role,
-      liveness() {
+      role(view) {
+        members.role(view);
+        notices.role(view);
+      },
+      liveness(peer) {
+        notices.liveness(peer);
         members.liveness();
         search.liveness();
       },
@@ -147,6 +174,7 @@ export function createMembership(
       departing: () => departures.list().length > 0,
     },
     joining,
+    persisted: reportIfStored,
     list: directory.list,
     has: directory.has,
     heartbeatAtMs: (peer) => (peer === core.self ? core.now() : directory.heartbeatAtMs(peer)),
@@ -165,6 +193,7 @@ export function createMembership(
       joining.dialled(address, peer, error);
     },
     disconnected(peer) {
+      notices.disconnected(peer);
       asking.disconnected(peer);
       joining.disconnected(peer);
     },

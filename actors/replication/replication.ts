@@ -65,7 +65,7 @@ export interface Replication {
 /** What the log and gossip tell the membership subsystem. */
 export interface MembershipListener extends Pick<SpreadHooks, 'heard' | 'beat' | 'addresses' | 'departing'> {
   role(view: RoleView): void;
-  liveness(): void;
+  liveness(peer: PeerId): void;
   /** The configuration in force changed. */
   changed(members: readonly LogMember[], committed: boolean): void;
   /** Called for each committed configuration, in order. */
@@ -126,7 +126,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     liveness(peer, status) {
       timeline.liveness(peer, status);
       reviewTarget();
-      hooks.membership().liveness();
+      hooks.membership().liveness(peer);
       hooks.liveness(peer);
     },
     beat(peer, first) {

@@ -10,6 +10,10 @@ export const logLimits = {
   heartbeatMs: 200,
   /** A leader whose disk owes it a write for so long lets one lead whose disk has it. */
   slowDiskMs: 2_000,
+  /** A peer logs which voters it needs after this long without a leader: longer than a restart takes to connect. */
+  quorumNoticeMs: 8_000,
+  /** A peer that reaches enough voters logs that they elect nobody after this long: several failed elections. */
+  leaderNoticeMs: 20_000,
   /** A leader that is told to stop waits so long for another to lead: for an election, and for its news. */
   handOverMs: 1_500,
   /** A recovery begins a new stretch of so many terms: others may have gone on for as long as they like. */

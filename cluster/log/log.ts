@@ -22,7 +22,7 @@ import {
 } from './election.ts';
 import { Entries } from './entries.ts';
 import { onAppend, onLeaderKnown, onLearned } from './follow.ts';
-import { changesBetween, createConfig, lastConfig, sortMembers } from './members.ts';
+import { changesBetween, createConfig, growsFromOne, lastConfig, sortMembers } from './members.ts';
 import type { Config } from './members.ts';
 import { holdsLease, onRead, serveReads } from './read.ts';
 import { appendEntries, configOf, metaAt, onCompacted } from './record.ts';
@@ -311,10 +311,13 @@ function onProposeConfig(log: Log, members: readonly LogMember[], level?: number
   if (current.index > log.entries.commit) return refuse('change-in-flight');
   const unique = new Set(members.map((each) => each.id)).size === members.length;
   const voters = members.filter((each) => each.voter).map(({ id }) => id);
-  if (!unique || voters.length === 0 || changesBetween(current.members, members) > 1) return refuse('unsafe');
+  const grows = growsFromOne(current.members, members);
+  if (!unique || voters.length === 0) return refuse('unsafe');
+  if (!grows && changesBetween(current.members, members) > 1) return refuse('unsafe');
   if (members.length > limits.membersMax && members.length > current.members.length) return refuse('unsafe');
   if (!couldCommit(log, leading, voters)) return refuse('silent');
   appendMembership(log, leading, members, level);
+  if (grows) leading.storeBeforeSending = log.entries.lastIndex;
 }
 
 /**
@@ -327,6 +330,7 @@ function takeBackChange(log: Log): void {
   const { leading } = log, former = log.configs.at(-2), current = lastConfig(log.configs);
   if (leading === null || former === undefined || !isReady(log)) return;
   if (current.index <= log.entries.commit || former.index > log.entries.commit) return;
+  if (growsFromOne(former.members, current.members)) return;
   if (hearsQuorum(log, leading, current.voters) || !hearsQuorum(log, leading, former.voters)) return;
   appendMembership(log, leading, former.members);
   syncPeers(log, leading);

@@ -47,6 +47,17 @@ export function forgetConfigs(configs: readonly Config[], base: number): Config[
   return configs.slice(Math.max(0, keepFrom));
 }
 
+/**
+ * Whether a sole voter promotes two learners and changes nothing else. This skips two voters, where the cluster
+ * would depend on both. The old quorum and a new one need not overlap, so the sole voter must have the entry on disk
+ * before anyone else sees it, and never takes it back. From then on no peer can act on the old membership.
+ */
+export function growsFromOne(before: readonly LogMember[], after: readonly LogMember[]): boolean {
+  const voters = (members: readonly LogMember[]): number => members.filter(({ voter }) => voter).length;
+  return voters(before) === 1 && voters(after) === 3 && after.length === before.length
+    && changesBetween(before, after) === 2;
+}
+
 /** How many members' existence or voter flag differ between two memberships. */
 export function changesBetween(before: readonly LogMember[], after: readonly LogMember[]): number {
   const old = new Map(before.map((each) => [each.id, each.voter]));

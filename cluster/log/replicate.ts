@@ -33,6 +33,8 @@ export interface Leading {
   rounds: { readonly round: number; readonly startMs: number }[];
   reads: PendingRead[];
   uncommittedBytes: number;
+  /** No entries are sent until the leader's own disk has this index. See `growsFromOne`. */
+  storeBeforeSending: Index;
   transfer: { readonly to: PeerId; readonly sinceMs: number; asked: boolean } | null;
   /** A successor was asked for an election that no lease keeps back: no lease for the rest of the term. */
   leaseGiven: boolean;
@@ -72,7 +74,7 @@ export interface Progress {
 export function createLeading(log: Log): Leading {
   return {
     noop: toIndex(log.entries.lastIndex + 1), peers: [], voters: [], round: 0, rounds: [], reads: [],
-    uncommittedBytes: 0, transfer: null, leaseGiven: false, noticeArmed: false,
+    uncommittedBytes: 0, storeBeforeSending: toIndex(0), transfer: null, leaseGiven: false, noticeArmed: false,
     batch: { entries: [], last: 0 },
   };
 }
@@ -179,6 +181,7 @@ export function heartbeat(log: Log, leading: Leading, peer: Progress): void {
 export function pump(log: Log, peer: Progress): void {
   const leading = log.leading as Leading;
   const { entries } = log;
+  if (log.durable.index < leading.storeBeforeSending) return;
   switch (peer.state) {
     case 'snapshot': return;
     case 'probe':

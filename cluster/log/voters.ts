@@ -3,10 +3,10 @@
 // answer; when that is committed, it asks again.
 //
 // One voter for one or two members, three for three or four, five from five on. A voter that is lost is
-// replaced by a live learner; one that is lost while nobody can take its place stays. Between two odd numbers
-// lies an even one, for the time of one commit. What always holds: after each step a quorum of the voters is
+// replaced by a live learner; one that is lost while nobody can take its place stays. Between three and five
+// lies four, for the time of one commit. What always holds: after each step a quorum of the voters is
 // alive (if one was before), as many voters can be lost for good as before while one is replaced, the leader
-// stays a voter, and one member changes at a time.
+// stays a voter, and one member changes at a time, except that a sole voter promotes two (`growsFromOne`).
 
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
@@ -46,6 +46,10 @@ export function nextChange(
 
   if (voters.length > wanted) return demote(spare);
   if (candidate !== null && voters.length < wanted) {
+    if (voters.length === 1) {
+      const [second] = byCrowding(fit.slice(1), [...voters, candidate], domains);
+      return second === undefined ? null : withVoter(withVoter(sorted, candidate, true), second, true);
+    }
     const odd = voters.length % 2 === 1;
     // Two at once, so that the number is odd again; a single newcomer only replaces a lost voter.
     if (!odd || (fit.length >= 2 && lost.length === 0)) return withVoter(sorted, candidate, true);

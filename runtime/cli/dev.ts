@@ -33,6 +33,7 @@ import { freePort } from '../host/free-port.ts';
 import { hello } from './hello.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
+import { awaitRedundancy } from './redundancy.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
 import { makeToken } from './token.ts';
@@ -136,7 +137,9 @@ async function run(session: Session): Promise<void> {
   }
   await writeContexts(session);
   await nodesReady(session, door.client);
+  const redundancy = await awaitRedundancy(door.client);
   progress.done(`${peers} peer${peers === 1 ? '' : 's'} running`);
+  console.log(redundancy);
   const notice = relayNotice(await probeEngineReach({ runtime, engine: null }));
   if (notice !== null) progress.note(notice);
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);

@@ -16,6 +16,7 @@ import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 import { openLocalClient } from '../client/requests.ts';
 import { examine } from './doctor.ts';
+import { awaitRedundancy } from './redundancy.ts';
 import { shutdownGrace } from './host-shutdown.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
@@ -60,7 +61,8 @@ export async function install(member: string | undefined, given: InstallFlags, c
   writeAtomically(servicePaths.unit, unit, 0o644);
   console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
   await startService(dir, settings.name);
-  console.log(`${settings.name} is Ready, and starts at boot.\n`);
+  console.log(`${settings.name} is Ready, and starts at boot.`);
+  console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
 }
 

@@ -2,6 +2,7 @@
 
 import type { Ports } from '../../cluster/ports.ts';
 import type { LogLevel } from '../host/logging.ts';
+import { consensusLines } from './consensus-lines.ts';
 
 type Fields = Parameters<Ports['trace']['event']>[2];
 type Line = readonly [level: LogLevel, text: string];
@@ -10,6 +11,7 @@ type Line = readonly [level: LogLevel, text: string];
 const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'health/failed': ({ problem, fix }) => ['warn', `this node is not ready: ${problem}. ${fix}`],
   'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
+  ...consensusLines,
   'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
   'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready again after ${seconds} s`],
   'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],

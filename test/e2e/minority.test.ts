@@ -24,6 +24,9 @@ on('with two of three peers killed, reads are answered and say how old they are'
   await api.json('POST', paths.services, service('hello'));
   await api.json('POST', paths.configMaps, configMap('before', { a: '1' }));
   await until('ready pods', async () => (await readyPods(api, app)).length === 3, 30_000);
+  for (const peer of cluster.peers) {
+    await until(`${peer.name} says that it survives a failure`, () => /survives the failure of any one/.test(peer.log()), 10_000);
+  }
   const leader = await cluster.leader();
   last = cluster.peers.find((peer) => peer !== leader) as TestPeer;
   lost = cluster.peers.filter((peer) => peer !== last);
@@ -63,6 +66,8 @@ on('writes are refused with 503, naming the voters out of reach', async () => {
     for (const { name } of lost) assert.ok(message?.includes(name), `${message} names ${name}`);
   }
   await until('its status says so', async () => (await last.status())?.quorum === false, 10_000);
+  const needed = `no quorum: this peer needs 1 of ${lost.map(({ name }) => name).join(', ')}`;
+  await until('its log names the voters that it needs', () => last.log().includes(needed), 20_000);
 });
 
 on('its pods are served, logged and started again', async (cluster) => {

@@ -64,7 +64,6 @@ test('a leader is not spared for a membership that nobody else has heard of', ()
   for (const peer of [2, 3]) scene.strike({ kind: 'slow-disk', peer, conditions, forMs: 60_000 });
   for (const { number } of world.machines) world.start(number);
   const log = () => scene.leader()?.life?.peer.log(), founder = world.machine(1);
-  scene.until('two vote', () => log()?.voters.length === 2, 20_000);
   scene.until('three would', () => log()?.voters.length === 3, 20_000);
   assert.ok((log()?.commit ?? 0) < (log()?.lastIndex ?? 0), 'it is not committed');
   assert.not(canSpare(world, founder));

@@ -28,6 +28,9 @@ test('whom its log names is gone: it goes through the door again', () => {
   scene.until('another is there', () => world.machine(1) !== founder, 20_000);
   scene.settle();
   assert.ok(wipe(world, 3));
+  // Slow links, so that its first pull is on disk before the second one arrives.
+  const conditions = { ...calmPlan(1, 3).links, delayMsMin: 20, delayMsMax: 20 };
+  scene.strike({ kind: 'links', links: [[1, 3], [2, 3]], conditions, forMs: 10_000 });
   world.start(3);
   // It gets so far, stops, and starts again.
   scene.until('so far it knows the founder', () => onDisk(machine) === `${founder.id},${machine.id}`, 10_000);

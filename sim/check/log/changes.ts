@@ -1,6 +1,7 @@
 // The oracle of membership changes: one at a time, and by one vote. Then any two quorums, of the membership
 // before and of the one after, share a voter. Source: Ongaro's thesis, 4.1. A change that is under way may be
-// taken back: the one before it comes again, so that there are still no more than two.
+// taken back: the one before it comes again, so that there are still no more than two. A sole voter may promote two
+// learners at once.
 
 import { assert } from '../../../cluster/assert.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
@@ -65,7 +66,8 @@ export function createChangesOracle(report: Report, log: LogOracle): ChangesOrac
       }
       const changed = [...new Set([...voters, ...before.voters])]
         .filter((id) => voters.includes(id) !== before.voters.includes(id));
-      if (changed.length > 1) {
+      const growsFromOne = before.voters.length === 1 && voters.length === 3 && changed.length === 2;
+      if (changed.length > 1 && !growsFromOne) {
         report('one-change-at-a-time',
           `${peer} changes the votes of ${changed.join(' and ')} at ${first.index}`);
       }

@@ -286,7 +286,8 @@ test('voters: how many', () => {
 
 test('voters: grow with the members, two at a time', () => {
   assert.is(way('Ab', 'AB'), '');
-  assert.is(way('Abc', 'ABC'), 'ABc ABC');
+  assert.is(way('Abc', 'ABC'), 'ABC', 'two voters would depend on each other');
+  assert.is(way('ABc', 'ABC'), 'ABC');
   assert.is(way('ABCd', 'ABCD'), '');
   assert.is(way('ABCde', 'ABCDE'), 'ABCDe ABCDE');
   assert.is(way('ABCDEf', 'ABCDEF'), '');

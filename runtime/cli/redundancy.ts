@@ -1,0 +1,36 @@
+// Tells whoever has just started peers how many failures the cluster survives. A node is Ready a moment before it
+// votes, so Ready nodes alone don't answer that.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PeerStatus } from '../../actors/replication/status.ts';
+import { quorum, votersFor } from '../../cluster/log/voters.ts';
+import type { Client } from '../client/requests.ts';
+
+/** Promotion takes a few round trips. After this long, something is wrong that waiting won't fix. */
+const promotionTimeoutMs = 15_000;
+const pollMs = 100;
+
+/** Waits until the cluster survives as many failures as its size allows, and returns a sentence about it. */
+export async function awaitRedundancy(client: Pick<Client, 'json'>, timeoutMs = promotionTimeoutMs): Promise<string> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (;;) {
+    const status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
+    if (status !== null && status.survives >= possibleWith(status)) return describe(status);
+    if (performance.now() >= deadlineMs) {
+      const known = status === null ? 'The peer does not answer.' : describe(status);
+      return `${known} Run \`shoal status\` to see why.`;
+    }
+    await sleep(pollMs);
+  }
+}
+
+function possibleWith({ members }: PeerStatus): number {
+  const voters = votersFor(members.length);
+  return voters - quorum(voters);
+}
+
+function describe({ survives, members }: PeerStatus): string {
+  if (survives > 0) return `The cluster survives the failure of any ${survives === 1 ? 'one node' : `${survives} nodes`}.`;
+  const missing = 3 - members.length;
+  return `The cluster does not survive a failure yet${missing > 0 ? `: that takes three nodes, so add ${missing} more` : ''}.`;
+}
