@@ -117,12 +117,15 @@ const making: Part = {
   ],
 };
 
+/** Without root a peer serves no cluster DNS, and says so on each pod, as a kubelet without it does. */
+const podEvents = ['Scheduled', 'Pulled', ...process.getuid?.() === 0 ? [] : ['MissingClusterDNS'], 'Created', 'Started'];
+
 const telling: Part = {
   title: 'What is told of them',
   before: [],
   commands: [
     { line: 'kubectl describe pod p1', whole: true,
-      says: /^  Type +Reason +Age .*\n.*\n.* Scheduled .*\n.* Pulled .*\n.* Created .*\n.* Started /m },
+      says: new RegExp(`^  Type +Reason +Age .*\\n.*\\n${podEvents.map((reason) => `.* ${reason} `).join('.*\\n')}`, 'm') },
     { line: 'kubectl describe deploy d1',
       says: /^Replicas: +2 desired \| 2 updated \| 2 total/m, settled: true, sorted: true },
     { line: 'kubectl describe node peer-2', sorted: true,

@@ -18,6 +18,8 @@ export interface GroupLimits {
 }
 
 export interface ControlGroups {
+  /** This host lets the peer create no cgroups, so the calls do nothing. */
+  readonly unavailable?: true;
   /** Directories that a process of this container has to join; empty where there are none. */
   create(id: string, limits: GroupLimits): readonly string[];
   /** How many processes of the container the kernel killed because its memory was used up. */
@@ -41,7 +43,7 @@ export function openControlGroups(name: string, warn: (line: string) => void): C
     const message = error instanceof Error ? error.message : String(error);
     warn(`CPU and memory limits of containers are not enforced: cgroups can't be created (${message})`);
   }
-  return { create: () => [], oomKills: () => 0, usage: () => null, killAll: () => {}, remove: () => true };
+  return { unavailable: true, create: () => [], oomKills: () => 0, usage: () => null, killAll: () => {}, remove: () => true };
 }
 
 // ── version 1: a tree per controller ─────────────────────────────────────────────────────────────────────

@@ -25,6 +25,7 @@ import { inTerminal, setSize, tellTerminal } from './terminal.ts';
 import { throughShells } from './variables.ts';
 import { allowedScore } from '../../host/oom-score.ts';
 import { unlessDiskFull } from './full-disk.ts';
+import { processMark } from './process-mark.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -106,6 +107,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
   let last = records.life(record).state, released = false, moreAtMs = 0;
+  let drainTimer: NodeJS.Timeout | undefined;
+  const mark = groups.unavailable ? processMark(dir) : null;
 
   function refresh(): void {
     if (released || !existsSync(dir)) return;
@@ -117,9 +120,15 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     }
     if (life.state !== last) {
       last = life.state;
+      if (life.state === 'exited') mark?.killAll();
       if (life.state === 'running' || life.state === 'exited') machine.changed(fact());
     }
     if (life.state === 'exited' && collector.done()) unwatch();
+    else if (life.state === 'exited' && !logEnded()) {
+      // If a process that can't be found holds the output open, no file event tells readers that the log has ended.
+      clearTimeout(drainTimer);
+      drainTimer = setTimeout(refresh, drainTimeoutMs).unref();
+    }
     for (const wake of [...waiting, ...listeners]) wake();
   }
 
@@ -239,7 +248,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
       // `env` finds it as we did, and it is called by the name that it was given: some go by their name.
       const called = name.startsWith('-') ? program : name;
       return withMounts({
-        words: [...passed.words, called, ...args], env: passed.env, cwd, oomScore, groups: groups.create(id, record.spec),
+        words: [...mark?.prefix ?? [], ...passed.words, called, ...args],
+        env: passed.env, cwd, oomScore, groups: groups.create(id, record.spec),
       });
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
@@ -275,7 +285,9 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   function signal(name: 'SIGTERM' | 'SIGKILL'): void {
     const { program, state } = records.life(record);
     if (program !== null && state === 'running') signalGroup(program, name);
-    if (name === 'SIGKILL') groups.killAll(id);
+    if (name !== 'SIGKILL') return;
+    groups.killAll(id);
+    mark?.killAll();
   }
 
   async function stop(graceMs: number): Promise<void> {
@@ -331,6 +343,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (device !== '' && !hasExited()) await setSize(device, columns, rows);
   });
 
+  // It may have exited while no peer ran.
+  if (last === 'exited') mark?.killAll();
   refresh();
   if (!hasExited() && last !== 'created' || last === 'exited' && !collector.done()) beginWatching();
   return {

@@ -2,8 +2,9 @@
 // environment to the letter, control groups, logs that rotate, refusals that say why.
 
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
-  existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmdirSync, rmSync, writeFileSync,
+  closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, readdirSync, rmdirSync, rmSync, writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -19,6 +20,7 @@ import { openParent, probe } from '../../../../runtime/engines/process/cgroup.ts
 import { createProcessRuntime } from '../../../../runtime/engines/process.ts';
 import type { ProcessRuntimeOptions } from '../../../../runtime/engines/process.ts';
 import { nextAddress, podAddressPrefix } from '../../../../runtime/engines/process/address.ts';
+import { send } from '../../../../runtime/host/proc.ts';
 
 const hostIP = '127.0.0.201';
 const pod = { namespace: 'default', name: 'web', uid: '00000000-0000-4000-8000-000000000001' };
@@ -247,13 +249,25 @@ withRuntime('what a program started ends with it', async ({ run, exited, logOf, 
 });
 
 withRuntime('a daemon that left its group holds up neither the exit nor the log', async (runtime) => {
-  const { run, exited, logOf, call, until } = runtime;
-  const id = await run('setsid sleep 300 & sleep 0.2; echo $!; exit 0');
+  const { run, exited, logOf, until } = runtime;
+  const id = await run('env -i setsid sleep 300 & sleep 0.2; echo $!; exit 0');
   await exited(id);
   const pid = Number(await logOf(id));
-  await call({ call: 'remove-container', id });
-  if (isRoot) await until('the end of the daemon', () => !isRunning(pid));
-  else if (isRunning(pid)) process.kill(pid);
+  await until('the end of the daemon', () => !isRunning(pid));
+});
+
+withRuntime('the log ends although a process outside the container holds it open', async (runtime) => {
+  const { dir, run, exited, logOf, until } = runtime, pidFile = join(dir, 'program'), go = join(dir, 'go');
+  const id = await run(`echo $$ > ${pidFile}; until [ -e ${go} ]; do sleep 0.02; done; echo last`);
+  await until('its pid', () => existsSync(pidFile) && readFileSync(pidFile, 'utf8').endsWith('\n'));
+  const output = openSync(`/proc/${Number(readFileSync(pidFile, 'utf8'))}/fd/1`, 'w');
+  try {
+    writeFileSync(go, '');
+    await exited(id);
+    assert.is(await logOf(id), 'last\n');
+  } finally {
+    closeSync(output);
+  }
 });
 
 function isRunning(pid: number): boolean {
@@ -462,14 +476,17 @@ withRuntime('a pid that was given out again is not mistaken for the program', as
   const begun = readFileSync(join(files, 'begun'), 'utf8');
   await runtime.close();
   // As after a restart of the machine: the same pids, other processes.
-  writeFileSync(join(files, 'pid'), `${pid} ${Number(start) + 1}\n`);
+  const stranger = spawn('sleep', ['300'], { detached: true, stdio: 'ignore' });
+  writeFileSync(join(files, 'pid'), `${stranger.pid} ${Number(start) - 1}\n`);
   writeFileSync(join(files, 'begun'), begun.replace(/ \S+\n$/, ' another-boot\n'));
   const next = open(dir);
   const { list } = await next.call({ call: 'list' });
   assert.equal(list?.containers.map(({ state, exitCode }) => [state, exitCode]), [['exited', 137]]);
   await next.runtime.close();
+  stranger.kill('SIGTERM');
+  assert.equal(await once(stranger, 'exit'), [null, 'SIGTERM'], 'the runtime has left it alone');
   // Its own, to be cleared; it may not be the leader of its group yet.
-  process.kill(Number(pid), 'SIGKILL');
+  send(Number(pid), 'SIGKILL');
   await until('the end of the shim', () => !isRunning(Number(begun.split(' ')[0])));
 });
 
