@@ -3,9 +3,8 @@
 import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { credentialsFor } from '../../../cluster/objects/docker-config.ts';
+import { authsOf, loginsFor } from '../../../cluster/objects/docker-config.ts';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
-import { at } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { accountKey } from '../../../cluster/objects/service-account.ts';
 import type { ServiceAccount } from '../../../cluster/objects/service-account.ts';
@@ -17,24 +16,29 @@ export interface PullSecrets {
   readonly credentials: readonly RegistryCredential[];
   /** Secrets that don't exist or hold no Docker configuration. */
   readonly unusable: readonly string[];
+  /** Entries for the image's registry that can't be read. */
+  readonly problems: readonly string[];
 }
 
 export function readPullSecrets(state: State, pod: Pod, image: string): PullSecrets {
   // Admission copies the account's secrets into the pod, unless the pod was created first.
   const references = pod.spec.imagePullSecrets ?? get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [];
   let credentials: RegistryCredential[] = [];
-  const unusable: string[] = [];
+  const unusable: string[] = [], problems: string[] = [];
   for (const { name } of references) {
     if (!name) continue;
-    const auths = authsOf(get<Secret>(state, objectKey(resources.secrets, pod.metadata.namespace ?? '', name)));
+    const auths = authsIn(get<Secret>(state, objectKey(resources.secrets, pod.metadata.namespace ?? '', name)));
     if (auths === undefined) unusable.push(name);
-    else credentials = credentials.concat(credentialsFor(image, auths, decodeBase64Text));
+    const logins = loginsFor(image, auths, decodeBase64Text);
+    credentials = credentials.concat(logins.credentials);
+    // One for each secret bounds the events.
+    if (logins.problems.length > 0) problems.push(`Image pull secret "${name}": ${logins.problems[0]}`);
   }
-  return { credentials: credentials.slice(0, volumeLimits.pullCredentialsMax), unusable };
+  return { credentials: credentials.slice(0, volumeLimits.pullCredentialsMax), unusable, problems };
 }
 
-function authsOf(secret: Secret | null): unknown {
-  if (secret?.type === 'kubernetes.io/dockerconfigjson') return at(parse(secret.data?.['.dockerconfigjson']), 'auths');
+function authsIn(secret: Secret | null): unknown {
+  if (secret?.type === 'kubernetes.io/dockerconfigjson') return authsOf(parse(secret.data?.['.dockerconfigjson']));
   return secret?.type === 'kubernetes.io/dockercfg' ? parse(secret.data?.['.dockercfg']) : undefined;
 }
 

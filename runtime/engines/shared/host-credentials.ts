@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { decodeBase64Text } from '../../../cluster/api/resources/base64.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
+import { authsOf, credentialsFor, dockerHub, registryOf } from '../../../cluster/objects/docker-config.ts';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
 import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
 import { messageOf, statusOf } from './errors.ts';
@@ -44,7 +44,7 @@ export async function hostCredentials(image: string): Promise<HostCredentials> {
   let credentials: RegistryCredential[] = [];
   try {
     const config = await readConfig();
-    credentials = credentialsFor(image, at(config, 'auths'), decodeBase64Text).slice(0, volumeLimits.pullCredentialsMax);
+    credentials = credentialsFor(image, authsOf(config), decodeBase64Text).slice(0, volumeLimits.pullCredentialsMax);
     const server = serverAddress(image);
     const helper = fieldsOf(at(config, 'credHelpers'))[server] ?? at(config, 'credsStore');
     if (typeof helper === 'string' && helper !== '') credentials.unshift(...await askHelper(helper, server));

@@ -49,4 +49,40 @@ test('pods share a pull only if they have the same credentials', () => {
   assert.match(events[0], 'Unable to retrieve some image pull secrets (missing)');
 });
 
+function pullWith(config) {
+  const { services, recorder, events, put } = createVolumesWorld();
+  const data = { '.dockerconfigjson': btoa(JSON.stringify(config)) };
+  put(resources.secrets, 'login', { type: 'kubernetes.io/dockerconfigjson', data });
+  let credentials;
+  createPuller({ ...services, runtime(call) { credentials = call.credentials; } }, recorder)
+    .pull('r.test/a', () => {}, { metadata: { namespace: 'default' }, spec: { imagePullSecrets: [{ name: 'login' }] } });
+  return { credentials, events };
+}
+
+test('logins are read as leniently as Kubernetes reads them', () => {
+  const auth = btoa('me:x');
+  for (const config of [
+    { auths: { 'r.test': { Username: 'me', Password: 'x' } } },
+    { Auths: { 'https://r.test': { AUTH: auth, email: null } } },
+    { auths: { 'r.test': { auth: `${auth.slice(0, 3)}\r\n${auth.slice(3)}\n` } } },
+    { auths: { 'r.test': { username: 'other', UserName: 'me', password: 'x', Password: null, auth: '' } } },
+    { auths: { 'https://me@r.test/v1/': login('me'), 'other.test': { auth: '!' } }, AUTHS: {} },
+  ]) assert.equal(pullWith(config), { credentials: [login('me')], events: [] }, JSON.stringify(config));
+});
+
+test("an entry that can't be read gets an event, which quotes no secret", () => {
+  for (const [entry, problem] of [
+    [{ auth: 'hunter2!' }, 'has an "auth" that is not USER:PASSWORD in base64'],
+    [{ auth: btoa('hunter2') }, 'has an "auth" that is not USER:PASSWORD in base64'],
+    [{ username: 'me', password: 1234 }, 'has a "password" that is not a string'],
+    [{ user: 'me', pass: 'hunter2' }, 'has neither "auth" nor "username" and "password"'],
+    ['hunter2', 'has neither "auth" nor "username" and "password"'],
+  ]) {
+    const { credentials, events } = pullWith({ auths: { 'r.test': entry } });
+    assert.is(credentials, undefined);
+    assert.is(events.length, 1);
+    assert.ok(events[0].endsWith(`Image pull secret "login": the entry for r.test ${problem}`), events[0]);
+  }
+});
+
 test.run();
