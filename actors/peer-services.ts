@@ -12,7 +12,7 @@ import type { ActorClock, HostServices, PeerServices } from './services.ts';
 export interface ServiceSources {
   readonly replication: Pick<Replication, 'commands' | 'gossip'>;
   readonly membership: Pick<Membership, 'has'>;
-  readonly runtime: Pick<RuntimeCalls, 'call'>;
+  readonly runtime: Pick<RuntimeCalls, 'call'> & Partial<Pick<RuntimeCalls, 'cancel'>>;
   readonly host: HostServices;
   readonly callouts: Callouts;
   readonly usage: NonNullable<PeerServices['usage']>;
@@ -36,7 +36,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     random: core.random,
     newUid: () => uuid(core.random),
     submit: replication.commands.submit,
-    runtime: runtime.call,
+    runtime: runtime.call, cancelRuntime: (call) => runtime.cancel?.(call),
     usage: sources.usage,
     traffic: (routes) => core.ports.traffic.apply(routes),
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),

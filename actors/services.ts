@@ -74,6 +74,8 @@ export interface PeerServices {
   submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void): void;
   /** One call to the container runtime. */
   runtime(call: RuntimeCall, done: (result: RuntimeResult) => void): void;
+  /** Gives up a call that was passed to `runtime`, and aborts it if it is a pull. Its `done` is not called. */
+  cancelRuntime?(call: RuntimeCall): void;
   traffic(routes: readonly Route[]): void;
   /** The optional ports to this node's operating system. */
   readonly host?: HostServices;

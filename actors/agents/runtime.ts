@@ -9,6 +9,8 @@ import type { Core } from '../core/core.ts';
 
 export interface RuntimeCalls {
   call(call: RuntimeCall, done: (result: RuntimeResult) => void): void;
+  /** Takes the object that was passed to `call`. */
+  cancel(call: RuntimeCall): void;
   completed(event: Extract<ContainersEvent, { type: 'runtime-done' | 'runtime-failed' }>): void;
   families(): readonly Family[];
 }
@@ -30,6 +32,7 @@ const buckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 export function createRuntimeCalls(core: Core): RuntimeCalls {
   const open = new Map<string, (result: RuntimeResult) => void>();
   const counted = new Map<string, Counted>();
+  const ops = new WeakMap<RuntimeCall, string>();
   let last = 0;
   function count(call: RuntimeCall, sinceMs: number, { ok }: RuntimeResult): void {
     const name = operations[call.call];
@@ -55,12 +58,19 @@ export function createRuntimeCalls(core: Core): RuntimeCalls {
         count(call, sinceMs, result);
         done(result);
       });
-      core.arm(`runtime/${op}`, timeoutMs(call), () => finish(op, {
-        ok: false,
-        failure: { reason: 'RuntimeUnavailable', retry: true,
-          message: `the container runtime did not answer: ${call.call}` },
-      }));
+      ops.set(call, op);
+      core.arm(`runtime/${op}`, timeoutMs(call), () => {
+        if (call.call === 'pull') core.ports.containers.cancel?.(op);
+        const message = `the container runtime did not answer: ${call.call}`;
+        finish(op, { ok: false, failure: { reason: 'RuntimeUnavailable', retry: true, message } });
+      });
       core.ports.containers.call(op, call);
+    },
+    cancel(call) {
+      const op = ops.get(call);
+      if (op === undefined || !open.delete(op)) return;
+      core.disarm(`runtime/${op}`);
+      core.ports.containers.cancel?.(op);
     },
     completed(event) {
       if (event.type === 'runtime-failed') return finish(event.op, { ok: false, failure: event.failure });

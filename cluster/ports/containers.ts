@@ -13,6 +13,8 @@ import type { RuntimeUsage } from '../usage.ts';
 export interface ContainersPort {
   readonly name: 'docker' | 'containerd' | 'process' | 'simulated';
   call(op: string, call: RuntimeCall): void;
+  /** Aborts a pull that is under way, which then fails. Other calls run to their end. */
+  cancel?(op: string): void;
   /** Start a log stream; `log-chunk`s and one `log-end` come back. Resumes when `logCredit` grants bytes. */
   openLog(stream: string, container: string, options: LogOptions, credit: number): void;
   logCredit(stream: string, bytes: number): void;
@@ -134,6 +136,8 @@ export interface ContainerMount {
   readonly target: string;
   readonly readOnly: boolean;
   readonly propagation?: 'HostToContainer' | 'Bidirectional';
+  /** Shoal made the source, so the runtime may give it an SELinux label. Never set for a path of the host's owner. */
+  readonly relabel?: true;
   /** A runtime that can't mount runs the container without it. */
   readonly optional?: true;
 }
@@ -168,6 +172,8 @@ export interface SandboxFact {
 export interface ContainerFact {
   readonly id: string; readonly sandbox: string; readonly pod: PodIdentity; readonly name: string;
   readonly attempt: number; readonly image: string; readonly imageId: string;
+  /** `HOST/NAME@sha256:DIGEST`, by which the image can be pulled. Absent for an image that came from no registry. */
+  readonly imageRef?: string;
   readonly state: 'created' | 'running' | 'exited';
   readonly exitCode: number; readonly oomKilled: boolean;
   /** Wall-clock milliseconds; 0 while it has not happened. */

@@ -20,7 +20,7 @@ import { podMachine } from '../pod/machine.ts';
 import { recordResult } from '../pod/results.ts';
 import type { PodView } from '../pod/status.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
-import type { Puller } from './puller.ts';
+import type { PullDone, Puller } from './puller.ts';
 import { createReporter } from './reporter.ts';
 import { createResizer } from '../pod/resizer.ts';
 import { countProbe } from '../pod/probe-counts.ts';
@@ -69,7 +69,7 @@ export function createPodActor(
 ): PodActor {
   const { namespace, name, uid } = input.pod.metadata;
   const facts = newContext({ ...input, time: timeOf(services) });
-  const deps = dependencies(services, parts, facts, handle);
+  const deps = dependencies(services, parts, facts, handle, () => stopped);
   const containers = createContainerActors(deps), cleaner = createCleaner(deps), resizer = createResizer(facts, deps);
   const machine = startRoot(podMachine, {
     id: `pod/${namespace}/${name}/${uid}`, clock: deps.clock, input: { deps, containers, cleaner },
@@ -158,9 +158,10 @@ const timeOf = (services: PeerServices): Time => ({ nowMs: services.nowMs(), wal
 
 function dependencies(
   services: PeerServices, { recorder, puller, volumes, lookup, fencing }: PodActorParts, facts: PodContext,
-  handle: Handle,
+  handle: Handle, isStopped: () => boolean,
 ): PodDependencies {
   const { self, clock } = services;
+  const pulls = new WeakMap<RuntimeCall, PullDone>();
 
   function call(request: RuntimeCall, done: (result: RuntimeResult, queuedMs: number) => void): void {
     const askedMs = services.nowMs();
@@ -168,7 +169,10 @@ function dependencies(
       recordResult(facts, request, result, timeOf(services));
       done(result, Math.max(0, beganMs - askedMs));
     });
-    if (request.call === 'pull') return puller.pull(request.image, reply, facts.pod);
+    if (request.call === 'pull') {
+      pulls.set(request, reply);
+      return puller.pull(request.image, reply, facts.pod);
+    }
     if (request.call === 'create-container') {
       return volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', request.container, reply);
     }
@@ -184,6 +188,11 @@ function dependencies(
     facts, lookup, call, settings: self.kubelet ?? {},
     node: { name: self.name, hostIP: self.hostIP, allocatable: self.capacity },
     time: () => timeOf(services),
+    cancel(request) {
+      const reply = pulls.get(request);
+      // A peer that is stopping must not start the next pull in line.
+      if (reply !== undefined && !isStopped()) puller.withdraw(reply);
+    },
     clock: { ...clock, setTimeout: (fn, ms) => clock.setTimeout(() => handle(fn), ms) },
     probe: (request, done) => probe(services, request, (result) => handle(() => done(result))),
     probed: (run) => countProbe(facts.probes ??= [], run),
@@ -203,6 +212,8 @@ function dependencies(
       if (facts.volumes === 'unmounting' || facts.volumes === 'unmounted') return;
       facts.volumes = 'unmounting';
       volumes.tearDown(facts.pod.metadata.uid, () => handle(() => { facts.volumes = 'unmounted'; }));
+      // An image volume may still be downloading.
+      puller.abandon(facts.pod.metadata.uid);
     },
   };
 }

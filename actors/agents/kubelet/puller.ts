@@ -1,6 +1,7 @@
 // Image pulls of the whole node: a few at a time, in the order in which they were asked for.
 // What always holds: at most `imagePullsMax` are under way; whoever wants an image that is waited for already
-// shares that pull, given the same credentials; everyone who asked is answered once.
+// shares that pull, given the same credentials; everyone who asked is answered once, unless they withdraw. A pull
+// that nobody waits for is cancelled, so that a stalled download can't keep its place from other pods.
 
 import { limits } from '../../../cluster/limits.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -12,9 +13,21 @@ import { readPullSecrets } from './pull-secrets.ts';
 /** `beganMs`: when the runtime was asked. */
 export type PullDone = (result: RuntimeResult, beganMs: number) => void;
 
-export interface Puller { pull(image: string, done: PullDone, pod?: Pod): void }
+export interface Puller {
+  pull(image: string, done: PullDone, pod?: Pod): void;
+  /** `done` no longer wants its image, and is not called. */
+  withdraw(done: PullDone): void;
+  /** Fails all that the pod still waits for. */
+  abandon(podUid: string): void;
+}
 
-interface Pull { readonly call: RuntimeCall; readonly waiting: PullDone[]; beganMs: number | null }
+interface Waiter { readonly done: PullDone; readonly podUid: string | undefined }
+
+interface Pull { readonly call: RuntimeCall; waiting: Waiter[]; beganMs: number | null }
+
+const abandoned: RuntimeResult = {
+  ok: false, failure: { reason: 'ErrImagePull', message: 'the pod no longer needs the image', retry: false },
+};
 
 export function createPuller(services: PeerServices, recorder?: Recorder): Puller {
   /** By image and credentials, in the order of their first asking. */
@@ -32,18 +45,33 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
   }
 
   function end(key: string, pull: Pull, result: RuntimeResult): void {
+    if (pulls.get(key) !== pull) return;
     pulls.delete(key);
-    for (const done of pull.waiting) done(result, pull.beganMs ?? services.nowMs());
+    for (const { done } of pull.waiting) done(result, pull.beganMs ?? services.nowMs());
     beginNext();
+  }
+
+  function removeWaiters(leaves: (waiter: Waiter) => boolean): Waiter[] {
+    const removed = [...pulls.values()].flatMap(({ waiting }) => waiting.filter(leaves));
+    if (removed.length === 0) return removed;
+    for (const [key, pull] of pulls) {
+      pull.waiting = pull.waiting.filter((waiter) => !leaves(waiter));
+      if (pull.waiting.length > 0) continue;
+      pulls.delete(key);
+      if (pull.beganMs !== null) services.cancelRuntime?.(pull.call);
+    }
+    beginNext();
+    return removed;
   }
 
   function callFor(image: string, pod: Pod | undefined): RuntimeCall {
     if (pod === undefined) return { call: 'pull', image };
-    const { credentials, unusable } = readPullSecrets(services.state(), pod, image);
+    const { credentials, unusable, problems } = readPullSecrets(services.state(), pod, image);
     if (unusable.length > 0) {
       recorder?.event(pod, 'Warning', 'FailedToRetrieveImagePullSecret', 'Unable to retrieve some image pull secrets '
         + `(${unusable.join(', ')}); attempting to pull the image may not succeed.`);
     }
+    for (const problem of problems) recorder?.event(pod, 'Warning', 'InvalidImagePullSecret', problem);
     return { call: 'pull', image, ...credentials.length === 0 ? {} : { credentials } };
   }
 
@@ -51,13 +79,17 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
     pull(image, done, pod) {
       const call = callFor(image, pod);
       const key = JSON.stringify(call);
-      const known = pulls.get(key);
+      const known = pulls.get(key), waiter = { done, podUid: pod?.metadata.uid };
       if (known !== undefined) {
-        known.waiting.push(done);
+        known.waiting.push(waiter);
         return;
       }
-      pulls.set(key, { call, waiting: [done], beganMs: null });
+      pulls.set(key, { call, waiting: [waiter], beganMs: null });
       beginNext();
+    },
+    withdraw: (done) => void removeWaiters((waiter) => waiter.done === done),
+    abandon(podUid) {
+      for (const { done } of removeWaiters((waiter) => waiter.podUid === podUid)) done(abandoned, services.nowMs());
     },
   };
 }

@@ -1,7 +1,8 @@
 // The container machine's context, and the decisions behind its guards, delays and actions.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
-import type { Container, ContainerStatus } from '../../../cluster/objects/types.ts';
+import type { Container, ContainerStatus, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import { crashDelayMs } from './backoff.ts';
 import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
 import type { KnownContainer } from './context.ts';
@@ -38,6 +39,8 @@ export interface ContainerContext extends ContainerInput {
   readonly stopCause: StopCause | null;
   /** Restarts since the last long run. */
   readonly backOffStep: number;
+  /** The resources that were allocated when the last run was launched. */
+  readonly launchedWith: ResourceRequirements | undefined;
   /** Failed stop calls in this run. */
   readonly failures: number;
 }
@@ -46,7 +49,10 @@ export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness
 
 export function initialContext(input: ContainerInput): ContainerContext {
   const backOffStep = storedStatus(input.deps.facts.pod, input.name)?.restartCount ?? 0;
-  return { ...input, wanted: false, stop: null, id: '', started: false, stopCause: null, backOffStep, failures: 0 };
+  return {
+    ...input, wanted: false, stop: null, id: '', started: false, stopCause: null, backOffStep, failures: 0,
+    launchedWith: specOf(input).resources,
+  };
 }
 
 export const specOf = ({ deps, name }: ContainerInput): Container => containerNamed(deps.facts.pod, name);
@@ -83,6 +89,12 @@ export function restarts(context: ContainerContext): boolean {
   const last = latest(context);
   if (last === null) return false;
   return mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id);
+}
+
+/** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
+export function specChanged(context: ContainerContext): boolean {
+  const { image, resources } = specOf(context);
+  return latest(context)?.fact.image !== image || !sameContent(resources ?? {}, context.launchedWith ?? {});
 }
 
 export function restartDelayMs(context: ContainerContext): number {

@@ -52,6 +52,7 @@ export const containerMachine = setup({
     mayRestart: ({ context }) => container.restarts(context),
     restartIsDue: ({ context }) => container.restartDelayMs(context) === 0,
     imageChanged: ({ context }) => container.latest(context)?.fact.image !== container.specOf(context).image,
+    specChanged: ({ context }) => container.specChanged(context),
     resizeNeedsRestart: ({ context }) =>
       dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
     needsPostStart: ({ context }) =>
@@ -85,6 +86,8 @@ export const containerMachine = setup({
     markStarted: assign({ started: true }),
     countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
     countRestart: assign({ backOffStep: ({ context }) => context.backOffStep + 1 }),
+    clearBackOff: assign({ backOffStep: 0 }),
+    noteResources: assign({ launchedWith: ({ context }) => container.specOf(context).resources }),
     forgiveLongRun: assign({
       backOffStep: ({ context }) => clearsBackoff(container.ranMs(context)) ? 0 : context.backOffStep,
     }),
@@ -120,7 +123,7 @@ export const containerMachine = setup({
       ],
     },
     launching: {
-      entry: 'clearStop',
+      entry: ['clearStop', 'noteResources'],
       invoke: {
         id: 'launch', src: 'launchMachine', input: ({ context: { deps, name } }) => ({ deps, name }),
         onDone: 'deciding',
@@ -250,6 +253,7 @@ export const containerMachine = setup({
       entry: 'forgiveLongRun',
       always: [
         { guard: not('mayRestart'), target: 'finished' },
+        { guard: 'specChanged', target: 'launching', actions: 'clearBackOff' },
         { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
         { target: 'backOff' },
       ],
@@ -257,7 +261,7 @@ export const containerMachine = setup({
     backOff: {
       entry: 'reportBackOff',
       after: { crashBackOff: { target: 'launching', actions: 'countRestart' } },
-      always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' },
+      always: { guard: or([not('isWanted'), 'isRunning', 'specChanged']), target: 'deciding' },
     },
     finished: { always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' } },
   },

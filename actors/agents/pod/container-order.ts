@@ -63,6 +63,14 @@ export function hasFinished({ deps: { facts }, containers }: Group): boolean {
   return initContainersOf(facts.pod).some(failed) || facts.pod.spec.containers.every(finished);
 }
 
+/** A new sandbox needs its init containers again, but `restartPolicy: Never` allows each only one run. */
+export function wouldRepeatInit(group: Group): boolean {
+  const { facts } = group.deps;
+  const hasRun = (container: Container): boolean =>
+    !isSidecar(facts.pod, container) && newest(facts, container.name)?.fact.state === 'exited';
+  return facts.pod.spec.restartPolicy === 'Never' && initContainersOf(facts.pod).some(hasRun) && !hasFinished(group);
+}
+
 /** The containers that haven't stopped yet, in the order of the spec. */
 export function unstopped({ deps, containers }: Group): Container[] {
   return containersOf(deps.facts.pod).filter(({ name }) => !containers.view(name).stopped);

@@ -26,6 +26,8 @@ export interface KnownContainer {
   readonly gone: boolean;
   /** A stop was answered, so it has exited; the fact that says how is still to come. */
   readonly stopped: boolean;
+  /** Read from the pod's status, because the runtime had forgotten how it ended. */
+  readonly restored?: true;
   /** Why it ended, where its exit code does not say. */
   readonly cause: 'ContainerCannotRun' | 'ContainerStatusUnknown' | null;
 }

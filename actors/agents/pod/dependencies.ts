@@ -18,6 +18,8 @@ export interface PodDependencies {
   time(): Time;
   /** `facts` includes the result before `done` runs. `queuedMs`: how long a pull waited for its turn. */
   call(call: RuntimeCall, done: (result: RuntimeResult, queuedMs: number) => void): void;
+  /** The result of this call is no longer needed. A pull is given up; other calls run to their end. */
+  cancel?(call: RuntimeCall): void;
   probe(request: ProbeRequest, done: (result: ProbeResult) => void): void;
   probed?(run: ProbeRun): void;
   /** Records a Kubernetes Event about the pod or one of its containers. */

@@ -8,6 +8,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import { unreachable } from '../../../cluster/assert.ts';
 import type { KnownContainer, PodContext, PodEvent, PodInput, Time } from './context.ts';
 import { recordDesired, restoredAllocation } from './resize.ts';
+import { finishedRuns } from './finished-runs.ts';
 
 /** A context for a pod that is new to this peer, or that a former life of the peer ran. */
 export function newContext({ pod, sandboxes, containers, time }: PodInput): PodContext {
@@ -19,6 +20,7 @@ export function newContext({ pod, sandboxes, containers, time }: PodInput): PodC
   };
   for (const sandbox of sandboxes) recordSandbox(context, sandbox, time);
   for (const container of containers) recordContainer(context, container, time);
+  for (const run of finishedRuns(context, time)) put(context, run);
   recordPod(context, pod, time);
   return context;
 }
@@ -70,7 +72,7 @@ export function recordContainer(context: PodContext, fact: ContainerFact, time: 
   if (known !== undefined) {
     const older = order[fact.state] < order[known.fact.state];
     // Why it ended was found out by ourselves; the runtime can only add to it.
-    if (older || known.cause !== null) return;
+    if (older || known.cause !== null || known.restored) return;
   }
   const isNew = fact.state === 'exited' && known?.fact.state !== 'exited';
   const next: KnownContainer = {

@@ -65,6 +65,7 @@ export const podMachine = setup({
   guards: {
     isDeleted: ({ context }) => isDeleted(context.deps.facts),
     hasFinished: ({ context }) => context.deps.facts.finished || order.hasFinished(context),
+    wouldRepeatInit: ({ context }) => order.wouldRepeatInit(context),
     isPastDeadline: ({ context: { deps } }) => (deps.facts.deadlineAtMs ?? Infinity) <= deps.time().nowMs,
     wasEvicted: ({ context }) => (context.verdict ?? context.deps.facts.pod.status)?.reason === 'Evicted',
     hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
@@ -112,6 +113,10 @@ export const podMachine = setup({
       enqueue.assign({ verdict: { reason: 'DeadlineExceeded', message: words.overDeadline } });
       enqueue(() => context.deps.event('Normal', 'DeadlineExceeded', words.overDeadline));
     }),
+    failForLostSandbox: enqueueActions(({ context, enqueue }) => {
+      enqueue.assign({ verdict: { reason: 'SandboxLost', message: words.sandboxLost } });
+      enqueue(() => context.deps.event('Warning', 'SandboxLost', words.sandboxLost));
+    }),
     failWithVerdict: assign(({ event }) => {
       assertEvent(event, ['rejected', 'evicted']);
       return { verdict: event.verdict };
@@ -151,7 +156,7 @@ export const podMachine = setup({
           { guard: or(['isDeleted', 'hasFinished']), target: 'terminating' },
           { guard: 'isPastDeadline', target: 'terminating', actions: 'failForDeadline' },
           { guard: 'hasSandbox', target: 'active.sandboxed', actions: 'mountVolumes' },
-          { guard: 'nothingLeft', target: 'active.mounting' },
+          { guard: and(['nothingLeft', not('wouldRepeatInit')]), target: 'active.mounting' },
           { target: 'active.resetting' },
         ],
       },
@@ -226,7 +231,10 @@ export const podMachine = setup({
           states: {
             stopping: {
               entry: 'stopForNewSandbox',
-              always: { guard: and(['allStopped', not('hasFinished')]), target: 'removing', actions: 'resetInit' },
+              always: [
+                { guard: and(['allStopped', 'wouldRepeatInit']), target: '#pod.terminating', actions: 'failForLostSandbox' },
+                { guard: and(['allStopped', not('hasFinished')]), target: 'removing', actions: 'resetInit' },
+              ],
             },
             removing: {
               ...repeating('removeEverything'),

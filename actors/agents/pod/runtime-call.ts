@@ -22,4 +22,5 @@ export const runtimeCall = fromCallback<EventObject, CallInput>(({ input: { deps
       : { type: 'call.failed', failure: result.failure };
     sendBack(event);
   });
+  return () => deps.cancel?.(call);
 });

@@ -78,7 +78,7 @@ function containerStatus(view: PodView, container: Container, pod: Pod, place: S
   const { started, ready } = view.container(name);
   const containerID = last === null ? stored?.containerID : containerId(last, place);
   return {
-    name, image, imageID: last?.fact.imageId || (stored?.imageID ?? ''),
+    name, image, imageID: last?.fact.imageRef || last?.fact.imageId || (stored?.imageID ?? ''),
     ...(containerID === undefined ? {} : { containerID }),
     // An init container is ready once it has done its work; an ephemeral one is not for that.
     ready: role === 'init' ? state.terminated?.exitCode === 0 : ready && role !== 'ephemeral',
@@ -99,14 +99,14 @@ const containerId = ({ fact }: KnownContainer, { scheme }: StatusPlace): string 
 
 function stateOf(view: PodView, name: string, last: KnownContainer | null, place: StatusPlace): ContainerState {
   const { pod } = view.facts, role = roleOf(pod, name);
-  const { trouble, launching, inPostStart } = view.container(name);
+  const { trouble, launching, inPostStart, finished } = view.container(name);
   // A restarted peer takes `running` to mean that the postStart hook has succeeded.
   const hookIsPending = inPostStart || (launching && containerNamed(pod, name).lifecycle?.postStart !== undefined);
   if (last?.fact.state === 'running' && !hookIsPending) {
     return { running: { startedAt: rfc3339(last.fact.startedAtMs) } };
   }
   // In a new sandbox the init containers come first again.
-  if (view.initializing && role === 'app') return { waiting: { reason: 'PodInitializing' } };
+  if (view.initializing && role === 'app' && !finished) return { waiting: { reason: 'PodInitializing' } };
   if (trouble !== null) return { waiting: trouble };
   if (last?.fact.state === 'exited') return { terminated: terminated(last, place) };
   const reason = initContainersOf(pod).length > 0 && role !== 'ephemeral' ? 'PodInitializing' : 'ContainerCreating';

@@ -26,6 +26,8 @@ export const words = {
     `Back-off restarting failed container ${name} in pod ${podText(pod)}`,
   crashWaiting: (delayMs: number, name: string, pod: Pod) =>
     `back-off ${goDuration(delayMs)} restarting failed container=${name} pod=${podText(pod)}`,
+  sandboxLost: 'The pod\'s sandbox was lost, for example in a reboot, and restartPolicy: Never keeps its init containers '
+    + 'from running again in a new one',
   sandboxChanged: 'Pod sandbox changed, it will be killed and re-created.',
   overDeadline: 'Pod was active on the node longer than the specified deadline',
 } as const;

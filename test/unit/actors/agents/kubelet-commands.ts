@@ -66,6 +66,7 @@ function perform(world: KubeletWorld, command: TranscriptCommand): readonly stri
     case 'exit': return world.host.exit(word, Number(options['code'] ?? 0), options['oom'] === 'yes')
       ? advance(world, 100) : ['no such running container'];
     case 'lose': return world.host.lose(word) ? [] : ['no such container'];
+    case 'prune': return prune(world);
     case 'kill-sandbox': return world.host.killSandbox(word) ? advance(world, 100) : ['no such sandbox'];
     case 'runtime': {
       world.host.setUp(word === 'up');
@@ -109,6 +110,14 @@ function perform(world: KubeletWorld, command: TranscriptCommand): readonly stri
     case 'log': return [String(world.kubelet().container(word, words[1] ?? '', words[2] === 'previous'))];
     default: throw new Error(`no such command: ${name}`);
   }
+}
+
+/** Like `docker system prune`: removes what doesn't run. */
+function prune(world: KubeletWorld): readonly string[] {
+  const { sandboxes, containers } = world.host.inspect();
+  for (const { id, state } of containers) if (state !== 'running') world.host.lose(id);
+  for (const { id, running: isRunning } of sandboxes) if (!isRunning) world.host.loseSandbox(id);
+  return running(world);
 }
 
 function advance(world: KubeletWorld, ms: number): readonly string[] {

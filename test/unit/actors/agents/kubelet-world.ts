@@ -153,6 +153,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
         tellCall(call, tell);
         port.call(op, call);
       },
+      cancelRuntime: (call) => tell(`cancel ${call.call} ${call.image}`),
       host: {
         ports: {
           pressure: options.reading && {
