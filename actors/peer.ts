@@ -117,7 +117,7 @@ export function createPeer(
   });
   const api = createApiServer(core, {
     replication, membership, kubelet: agents.kubelet, callouts: calls.callouts, phase: phaseNow,
-    runtimeMetrics: calls.runtime.families, leaderFigures: leadership.figures,
+    runtimeMetrics: calls.runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
   });
   const catchUp = createCatchUp(core, replication, {
     isolated() {

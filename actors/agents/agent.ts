@@ -21,11 +21,19 @@ export interface Agent {
   reset?(): void;
   /** A member became alive, suspect or dead, or was removed. `services.liveness` has its status. */
   liveness?(peer: PeerId): void;
+  /** The result of `Reachability.unreachable` changed. */
+  reachability?(): void;
   /** Handlers for the events of host ports, other than replies to calls. */
   readonly on?: { readonly [Name in HostPortName]?: (event: HostEventOf<Name>) => void };
   /** The peer is stopping. Containers, routes and mounts stay in place. */
   stop?(): void;
 }
 
+/** This node's own view of the pod network. */
+export interface Reachability {
+  /** Live nodes whose endpoints to avoid while others remain, sorted by name. */
+  unreachable(): readonly string[];
+}
+
 /** Returns null if the agent has nothing to do on this node, for example because its port is absent. */
-export type AgentFactory = (services: PeerServices) => Agent | null;
+export type AgentFactory = (services: PeerServices, paths: Reachability) => Agent | null;

@@ -10,14 +10,17 @@ import type { Agent } from './agent.ts';
 import { createKubelet } from './kubelet/kubelet.ts';
 import type { Kubelet } from './kubelet/kubelet.ts';
 import { agentFactories } from './list.ts';
+import { createPathAgent } from './paths/agent.ts';
+import type { PathAgent } from './paths/agent.ts';
 import { createRestartNotice } from './restart-notice.ts';
 import { shutDownPods } from './shutdown.ts';
 import type { ShutdownGrace } from './shutdown.ts';
 import { createFencingAgent } from './fencing/agent.ts';
 
 export interface Agents {
-  /** The one agent that the rest of the peer queries: for readiness, logs, exec and usage. */
+  /** The rest of the peer queries it for readiness, logs, exec and usage. */
   readonly kubelet: Kubelet;
+  readonly paths: Pick<PathAgent, 'report' | 'families'>;
   start(): void;
   /** Starts the agents, or tells them that the state they started on is now current. */
   caughtUp(): void;
@@ -41,7 +44,9 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
   const fencing = createFencingAgent(services, recorder);
   const kubelet = createKubelet(services, recorder, fencing);
   const notice = createRestartNotice(services);
-  const agents: readonly Agent[] = [kubelet, notice, fencing, ...agentFactories.flatMap((create) => create(services) ?? [])];
+  const paths = createPathAgent(services, () => agents.forEach((agent) => agent.reachability?.()));
+  const others = agentFactories.flatMap((create) => create(services, paths) ?? []);
+  const agents: readonly Agent[] = [kubelet, notice, fencing, paths, ...others];
   let started = false;
   let wasReady: boolean | null = null;
 
@@ -62,6 +67,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
 
   return {
     kubelet,
+    paths,
     reviewReadiness,
     start,
     announceStop: notice.announce,

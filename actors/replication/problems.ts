@@ -9,7 +9,7 @@ import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'ProcessRuntime' | 'Pressure';
+    | 'QuorumInOneDomain' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath';
   readonly message: string;
 }
 

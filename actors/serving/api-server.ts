@@ -3,6 +3,8 @@
 import type { PeerId } from '../../cluster/ids.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import type { Applied } from '../../cluster/state/types.ts';
+import type { PathAgent } from '../agents/paths/agent.ts';
+import { withPathProblems } from '../replication/path-problems.ts';
 import type { Kubelet } from '../agents/kubelet/kubelet.ts';
 import type { Callouts } from '../core/callouts.ts';
 import type { Core } from '../core/core.ts';
@@ -52,6 +54,7 @@ export interface ApiServerDependencies {
   readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
   readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
   readonly callouts: Callouts;
+  readonly paths?: Pick<PathAgent, 'report' | 'families'>;
   readonly runtimeMetrics: MetricsSources['runtime'];
   leaderFigures(): LeaderFigures | null;
   phase(): string;
@@ -63,7 +66,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const send = senderOf(core);
   const lives = (peer: PeerId): boolean => membership.has(peer) && replication.gossip.liveness(peer).status !== 'dead';
   const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
-  const status = (): PeerStatus => replication.status(phase());
+  const status = (): PeerStatus => withPathProblems(replication.status(phase()), core.state, dependencies.paths?.report());
 
   const streams = createLogStreams(core, {
     send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
@@ -95,7 +98,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     metrics: () => metricsPage(core, {
       status,
       requests: figures.families,
-      runtime: dependencies.runtimeMetrics,
+      runtime: () => [...dependencies.runtimeMetrics(), ...dependencies.paths?.families() ?? []],
       workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
     }),
     beatAtMs: membership.heartbeatAtMs,

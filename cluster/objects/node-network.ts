@@ -1,6 +1,6 @@
 // A Node's place in the network: its address and its pod subnet.
 
-import { isIpv4, parseSubnet } from './ipv4.ts';
+import { formatAddress, isIpv4, parseSubnet } from './ipv4.ts';
 import type { Subnet } from './ipv4.ts';
 import type { Node } from './types.ts';
 
@@ -15,6 +15,14 @@ export function internalAddress(node: Node): string | null {
 export function podSubnet(node: Node): Subnet | null {
   const subnet = parseSubnet(node.spec?.podCIDR ?? '');
   return subnet !== null && subnet.prefix >= 16 && subnet.prefix <= 30 ? subnet : null;
+}
+
+/** The UDP and TCP port on which a node answers path probes. */
+export const pathProbePort = 8473;
+
+/** The last usable address of a node's subnet answers its path probes. A very small subnet can't spare one. */
+export function probeAddress(subnet: Subnet | null): string | null {
+  return subnet === null || subnet.size < 16 ? null : formatAddress(subnet.base + subnet.size - 2);
 }
 
 /** Null for a Node that no peer registered. Such a node is not part of the pod network. */

@@ -2,6 +2,7 @@
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
 import type { DnsEvent, DnsPort } from './dns.ts';
+import type { PathsPort, PathsReply } from './paths.ts';
 import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
@@ -17,6 +18,7 @@ export interface HostContract<Port, Event> {
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
+  readonly paths: HostContract<PathsPort, PathsReply>;
   readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;

@@ -10,6 +10,7 @@ import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import type { EngineReach } from './engine-reach.ts';
+import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from '../host/command.ts';
 import { readRoutes } from './podnetwork/host.ts';
@@ -42,6 +43,8 @@ export interface Traffic extends TrafficPort, PodNetworkPort {
   readonly reachesPods: boolean;
   /** For a runtime whose sandboxes have network namespaces. Leases are kept in `dir`. Null in relay mode. */
   openBridge(dir: string): SandboxNetwork | null;
+  /** The pod bridge, once it is up. */
+  bridge(): Bridge | null;
   /** Calls back when the node's address on the bridge can be bound, and again if it changes. */
   onGateway(listener: (ip: string) => void): void;
   close(): Promise<void>;
@@ -90,6 +93,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       overriddenFlags(requested, plan.config).forEach(warn);
       update();
     },
+    bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
     openBridge(dir) {
       if (kernel === null) return null;

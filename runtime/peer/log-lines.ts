@@ -3,6 +3,7 @@
 import type { Ports } from '../../cluster/ports.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { consensusLines } from './consensus-lines.ts';
+import { pathLines } from './path-lines.ts';
 
 type Fields = Parameters<Ports['trace']['event']>[2];
 type Line = readonly [level: LogLevel, text: string];
@@ -12,6 +13,7 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'health/failed': ({ problem, fix }) => ['warn', `this node is not ready: ${problem}. ${fix}`],
   'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
   ...consensusLines,
+  ...pathLines,
   'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
   'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready again after ${seconds} s`],
   'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],

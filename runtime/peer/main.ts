@@ -35,6 +35,7 @@ import { passBridgeThroughNetfilter } from '../engines/docker/bridge.ts';
 import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import { openDisk } from '../replication/disk.ts';
 import { createDns, loopbackDnsAddress } from '../network/dns.ts';
+import { createPaths } from '../network/paths.ts';
 import { createNetwork } from '../replication/libp2p.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { eraseFile, refuseForeignFiles, writeOwnFile } from '../host/ownership.ts';
@@ -115,9 +116,13 @@ export async function startPeer(dir: string, given: Settings,
     runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: network.peerId, nowMs: clock.nowMs,
     deliver: events.deliver,
   });
+  const paths = createPaths({
+    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
+    deliver: events.deliver, warn,
+  });
   const ports: Ports = {
     podNetwork: traffic,
-    dns, probes, pressure, watchdog,
+    dns, probes, pressure, watchdog, ...paths && { paths },
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
@@ -171,6 +176,7 @@ export async function startPeer(dir: string, given: Settings,
       events.shut();
       await api.close();
       probes.close();
+      paths?.close();
       watchdog.close();
       await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
       clock.close();

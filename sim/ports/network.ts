@@ -49,6 +49,8 @@ export interface SimNetwork {
   unclog(from: PeerId, to: PeerId): void;
   /** Ends all partitions, clogs and conditions; the default conditions stay. */
   heal(): void;
+  /** Whether the link is neither cut nor clogged. */
+  passes(from: PeerId, to: PeerId): boolean;
   stats(): NetworkStats;
 }
 
@@ -295,6 +297,10 @@ export function createNetwork(
         over.conditions = null;
         release(over);
       }
+    },
+    passes(from, to) {
+      const over = links.get(from)?.get(to);
+      return over === undefined || (!over.blocked && !over.clogged);
     },
     stats: () => ({ ...stats }),
   };

@@ -33,6 +33,7 @@ import type { SimDisk } from '../ports/disk.ts';
 import { createSimDns } from '../ports/dns.ts';
 import type { SimDns } from '../ports/dns.ts';
 import type { SimNetwork } from '../ports/network.ts';
+import type { SimPaths } from '../ports/paths.ts';
 import type { SimTrace } from '../ports/trace.ts';
 import { createSimOutbound } from '../ports/outbound.ts';
 import { unreadyBackend } from '../check/network/pod-network.ts';
@@ -137,6 +138,7 @@ export interface MachineWorld {
   readonly plan: FaultPlan;
   readonly scheduler: SimScheduler;
   readonly network: SimNetwork;
+  readonly paths?: SimPaths;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
   readonly report?: Report;
@@ -250,7 +252,11 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const containers = createSimContainers({ host: machine.host, deliver });
   const random = createRandom(hash32(plan.seed, number, run, 0x7261));
   const dns = createSimDns(machine.hostIP, deliver);
+  const paths = world.paths?.open({
+    name, id, answers: () => machine.life?.run === run && !machine.life.paused, hasPods: () => machine.podNetwork.plan() !== null,
+  }, deliver);
   const ports: Ports = {
+    ...paths && { paths },
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),

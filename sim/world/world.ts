@@ -21,6 +21,8 @@ import { createHeap } from '../ports/heap.ts';
 import type { SimHeap } from '../ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
+import { createSimPaths } from '../ports/paths.ts';
+import type { SimPaths } from '../ports/paths.ts';
 import { boot, createMachine, halt } from './machine.ts';
 import type { Life, Machine, MachineWorld, NodeSetup } from './machine.ts';
 import { DiskDamage } from '../ports/disk/damage.ts';
@@ -40,6 +42,7 @@ export interface World {
   readonly plan: FaultPlan;
   readonly heap: SimHeap;
   readonly network: SimNetwork;
+  readonly paths: SimPaths;
   readonly checker: Checker;
   readonly trace: SimTrace;
   /** In order of their numbers. */
@@ -96,6 +99,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const heap = createHeap();
   const witness = options.witness ?? null;
   const network = createNetwork(heap, plan.seed, plan.links, witness);
+  const paths = createSimPaths(heap, network.passes);
   const trace = createTrace(heap.nowMs, (note) => {
     checker.noted(note);
     options.onNote?.(note);
@@ -110,7 +114,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const once = createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
   const inner: MachineWorld = {
-    report, levels,
+    report, levels, paths,
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -200,7 +204,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, checker, trace, machines, machine, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);

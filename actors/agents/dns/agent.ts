@@ -6,14 +6,15 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
-import type { Agent } from '../agent.ts';
+import type { Agent, Reachability } from '../agent.ts';
 import { lookup } from './zone.ts';
 
-export function createDnsAgent(services: PeerServices): Agent | null {
+export function createDnsAgent(services: PeerServices, paths?: Reachability): Agent | null {
   const port = services.host?.ports.dns;
   if (port === undefined) return null;
 
   function isNodeDead(name: string): boolean {
+    if (paths?.unreachable().includes(name) === true) return true;
     const node = get(services.state(), objectKey(resources.nodes, '', name));
     const peer = node === null ? null : owningPeer(node);
     return peer !== null && services.liveness(peerId(peer)).status === 'dead';

@@ -1,13 +1,13 @@
 // Runs the Service actor once the state is complete. Until then the kernel keeps the rules of the previous run.
 
 import type { PeerServices } from '../../services.ts';
-import type { Agent } from '../agent.ts';
+import type { Agent, Reachability } from '../agent.ts';
 import { createServiceActor } from './machine.ts';
 import type { ServiceActor } from './machine.ts';
 import { trackViewpoint } from './viewpoint.ts';
 
-export function createServiceAgent(services: PeerServices): Agent {
-  const viewpoint = trackViewpoint(services);
+export function createServiceAgent(services: PeerServices, paths?: Reachability): Agent {
+  const viewpoint = trackViewpoint(services, paths);
   let actor: ServiceActor | null = null;
   return {
     start() {
@@ -20,6 +20,7 @@ export function createServiceAgent(services: PeerServices): Agent {
     liveness(peer) {
       if (viewpoint.updateLiveness(peer)) actor?.reset();
     },
+    reachability: () => actor?.reset(),
     reset: () => actor?.reset(),
     stop: () => actor?.stop(),
   };

@@ -8,11 +8,15 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
+import type { Reachability } from '../agent.ts';
 
 export interface Viewpoint {
   readonly node: string;
   readonly zone: string | undefined;
-  /** Nodes that gossip suspects or considers dead: by name, and by address for endpoints that name no node. */
+  /**
+   * Nodes that gossip suspects or considers dead: by name, and by address for endpoints that name no node. A node
+   * whose pods this one can't reach counts as dead.
+   */
   readonly down: ReadonlyMap<string, Liveness>;
 }
 
@@ -24,7 +28,7 @@ export interface ViewpointTracker {
   zoneChanged(): boolean;
 }
 
-export function trackViewpoint(services: PeerServices): ViewpointTracker {
+export function trackViewpoint(services: PeerServices, paths?: Reachability): ViewpointTracker {
   const { name, id } = services.self;
   const downPeers = new Map<PeerId, Liveness>();
   const ownZone = (): string | undefined =>
@@ -33,10 +37,11 @@ export function trackViewpoint(services: PeerServices): ViewpointTracker {
 
   function downNodes(): ReadonlyMap<string, Liveness> {
     const down = new Map<string, Liveness>();
-    if (downPeers.size === 0) return down;
+    const unreachable = new Set(paths?.unreachable());
+    if (downPeers.size === 0 && unreachable.size === 0) return down;
     for (const node of list<Node>(services.state(), resources.nodes)) {
       const peer = owningPeer(node);
-      const status = peer === null ? undefined : downPeers.get(peerId(peer));
+      const status = unreachable.has(node.metadata.name) ? 'dead' : peer === null ? undefined : downPeers.get(peerId(peer));
       if (status !== undefined) down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
     }
     return down;

@@ -19,11 +19,12 @@ export const taintNotReady = 'node.kubernetes.io/not-ready';
 export const taintUnreachable = 'node.kubernetes.io/unreachable';
 export const taintUnschedulable = 'node.kubernetes.io/unschedulable';
 
-/** The kubelet reports these conditions; each has a NoSchedule taint while it is true. */
+/** The node reports these conditions; each has a NoSchedule taint while it is true. */
 const pressureTaints = {
   MemoryPressure: 'node.kubernetes.io/memory-pressure',
   DiskPressure: 'node.kubernetes.io/disk-pressure',
   PIDPressure: 'node.kubernetes.io/pid-pressure',
+  NetworkUnavailable: 'node.kubernetes.io/network-unavailable',
 };
 
 /** The kubelet writes its peer's id here; liveness is known by it. */

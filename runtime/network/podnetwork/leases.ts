@@ -8,6 +8,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { contains, formatAddress, formatSubnet, isIpv4 } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { probeAddress } from '../../../cluster/objects/node-network.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 
 export interface Lease { readonly uid: string; readonly ip: string }
@@ -41,7 +42,7 @@ export function openLeases(file: string): Leases {
     addressOf,
     allocate(subnet, uid, inUse) {
       leases = leases.filter(({ ip }) => contains(subnet, ip));
-      const busy = new Set(inUse.map(({ ip }) => ip));
+      const busy = new Set([...inUse.map(({ ip }) => ip), probeAddress(subnet) ?? '']);
       const idle = leases.filter(({ ip }) => !busy.has(ip));
       const ip = idle.findLast((lease) => lease.uid === uid)?.ip ?? neverUsed(subnet, busy) ?? idle[0]?.ip;
       if (ip === undefined) throw new Error(`no IP addresses available in range ${formatSubnet(subnet)}`);

@@ -69,6 +69,10 @@ export class Kernel {
     }, podNetworkLimits.repairIntervalMs).unref();
   }
 
+  get bridge(): Bridge | null {
+    return this.#bridge;
+  }
+
   apply(wanted: Wanted): void {
     this.#wanted = wanted;
     this.#schedule();

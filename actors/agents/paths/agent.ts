@@ -1,0 +1,110 @@
+// Probes the paths to other nodes' pods, tells the other agents which nodes to avoid, and reports what is broken.
+// It works without a quorum, and starts at the feature level at which every member answers probes.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { pathLimits } from '../../../cluster/limits/paths.ts';
+import { single } from '../../../cluster/metrics.ts';
+import type { Family } from '../../../cluster/metrics.ts';
+import { resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { reportOf } from '../../../cluster/objects/path-report.ts';
+import type { PathReport } from '../../../cluster/objects/path-report.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { PeerServices } from '../../services.ts';
+import type { Agent, Reachability } from '../agent.ts';
+import { withPathConditions } from './conditions.ts';
+import { standingOf } from './standing.ts';
+import type { Standing } from './standing.ts';
+import { probersIn } from './targets.ts';
+import { createPathTracker } from './tracker.ts';
+import { nodesToSkip } from './verdict.ts';
+
+export interface PathAgent extends Agent, Reachability {
+  /** This node's current view, which it may be unable to write to its Node. Null if it doesn't probe. */
+  report(): PathReport | null;
+  families(): readonly Family[];
+}
+
+const healthy: Standing = { report: { isolated: false, paths: [] }, state: 'available' };
+const withoutProbes: PathAgent = { unreachable: () => [], report: () => null, families: () => [] };
+
+/** `changed` is called when the result of `unreachable` changes. */
+export function createPathAgent(services: PeerServices, changed: () => void): PathAgent {
+  const { host, self: { name } } = services, port = host?.ports.paths;
+  if (host === undefined || port === undefined) return withoutProbes;
+  const tracker = createPathTracker(services, host, port, review);
+  const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', name));
+  let standing: Standing | null = null, skipped: readonly string[] = [];
+  /** Counts of rounds: in all, and in a row for the others. */
+  const rounds = { all: 0, closed: 0, unheard: 0, isolated: 0 };
+  let timer: unknown = null, isWriting = false;
+
+  function runRound(): void {
+    const dueMs = services.nowMs() + pathLimits.roundMs;
+    const next = (): void => { timer = services.clock.setTimeout(runRound, Math.max(0, dueMs - services.nowMs())); };
+    if (levelOf(services.state()) < featureLevels.nodeHealth) return next();
+    tracker.probe((heard) => {
+      const node = ownNode();
+      rounds.all += 1;
+      rounds.closed = heard === null ? rounds.closed + 1 : 0;
+      rounds.unheard = heard === 0 ? rounds.unheard + 1 : 0;
+      rounds.isolated = standing?.report.isolated && node !== null && reportOf(node)?.isolated ? rounds.isolated + 1 : 0;
+      review();
+      next();
+    });
+  }
+
+  function review(): void {
+    const node = ownNode(), stored = node && reportOf(node), broken = tracker.broken();
+    const unheard = rounds.unheard >= pathLimits.unheardRounds, isQuiet = tracker.paths.size === 0 && !unheard;
+    const others = isQuiet ? [] : probersIn(services.state()).all
+      .filter((other) => other.node !== name && services.liveness(other.peer).status !== 'dead');
+    const found = isQuiet ? healthy : standingOf(name, { broken, unheard, others, stored });
+    const wasAvailable = (standing?.state ?? 'available') === 'available';
+    standing = rounds.closed > 0 ? null
+      : rounds.isolated < pathLimits.isolatedRounds ? { ...found, state: 'available' } : found;
+    const isAvailable = (standing?.state ?? 'available') === 'available';
+    if (isAvailable !== wasAvailable) services.trace('paths', isAvailable ? 'reached' : 'isolated', {});
+
+    const toSkip = nodesToSkip(tracker.paths, others.length);
+    if (!sameContent(toSkip, skipped)) {
+      skipped = toSkip;
+      changed();
+    }
+    if (node !== null && !awaitsEvidence(stored)) write(node);
+  }
+
+  /** A peer that has just started, or is reopening its sockets, knows less than its Node already says. */
+  function awaitsEvidence(stored: PathReport | null): boolean {
+    if (standing === null) return rounds.closed < pathLimits.warmUpRounds;
+    return rounds.all < pathLimits.warmUpRounds && stored !== null && (stored.isolated || stored.paths.length > 0);
+  }
+
+  /** A write that fails is repeated after the next round. */
+  function write(node: Node): void {
+    const next = withPathConditions(node, standing, services.wallMs());
+    if (next === node || isWriting) return;
+    isWriting = true;
+    services.submit([updateOp(resources.nodes, node, next)], null, () => { isWriting = false; });
+  }
+
+  return {
+    start: runRound,
+    stop() {
+      if (timer !== null) services.clock.clearTimeout(timer);
+    },
+    unreachable: () => skipped,
+    report: () => standing?.report ?? null,
+    families: () => (standing === null ? [] : [
+      {
+        name: 'shoal_pod_network_path_broken', type: 'gauge',
+        help: 'Is 1 for each node to which this node\'s probes over the pod network fail, with the kind of fault.',
+        samples: tracker.broken().map(({ node, fault }) => ({ labels: { to: node, fault }, value: 1 })),
+      },
+      single('shoal_pod_network_skipped_nodes', 'gauge', 'Live nodes whose endpoints this node avoids.', skipped.length),
+    ]),
+  };
+}

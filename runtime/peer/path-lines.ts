@@ -1,0 +1,21 @@
+// Log lines about the paths to other nodes' pods.
+
+import type { PathFault } from '../../cluster/objects/path-report.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const causes: Readonly<Record<PathFault, string>> = {
+  Unreachable: 'its peer is alive, but neither probes nor connections to its pods get an answer',
+  NotForwarded: 'connections from this host succeed, but not from its pods, so a forward chain drops them',
+  Unanswered: 'its peer is alive, but neither UDP nor TCP probes get an answer',
+  LargePacketsLost: 'the path\'s MTU is too small for the pods\' packets',
+  ProbesDropped: 'a firewall drops only the probes, so the path stays in use',
+};
+
+export const pathLines = {
+  'paths/broken': ({ what, fault }: Fields) =>
+    ['warn', `this node ${what}: ${causes[fault as PathFault]}. \`shoal status\` gives the fix`] as const,
+  'paths/restored': ({ node }: Fields) => ['info', `probes to the pods of ${node} pass again`] as const,
+  'paths/isolated': () => ['warn', 'no other node reaches this node\'s pods, so it gets no new ones'] as const,
+  'paths/reached': () => ['info', 'this node takes new pods again'] as const,
+};
