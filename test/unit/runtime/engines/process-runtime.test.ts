@@ -476,7 +476,12 @@ withRuntime('a pid that was given out again is not mistaken for the program', as
   const begun = readFileSync(join(files, 'begun'), 'utf8');
   await runtime.close();
   // As after a restart of the machine: the same pids, other processes.
-  const stranger = spawn('sleep', ['300'], { detached: true, stdio: 'ignore' });
+  const shim = Number(begun.split(' ')[0]);
+  process.kill(-shim, 'SIGKILL');
+  await until('the end of the shim', () => !isRunning(shim));
+  // It may not be the leader of its group yet, and then has gone with the shim.
+  send(Number(pid), 'SIGKILL');
+  const stranger = spawn('sleep', ['300'], { detached: true, stdio: 'ignore' }), strangerExit = once(stranger, 'exit');
   writeFileSync(join(files, 'pid'), `${stranger.pid} ${Number(start) - 1}\n`);
   writeFileSync(join(files, 'begun'), begun.replace(/ \S+\n$/, ' another-boot\n'));
   const next = open(dir);
@@ -484,10 +489,7 @@ withRuntime('a pid that was given out again is not mistaken for the program', as
   assert.equal(list?.containers.map(({ state, exitCode }) => [state, exitCode]), [['exited', 137]]);
   await next.runtime.close();
   stranger.kill('SIGTERM');
-  assert.equal(await once(stranger, 'exit'), [null, 'SIGTERM'], 'the runtime has left it alone');
-  // Its own, to be cleared; it may not be the leader of its group yet.
-  send(Number(pid), 'SIGKILL');
-  await until('the end of the shim', () => !isRunning(Number(begun.split(' ')[0])));
+  assert.equal(await strangerExit, [null, 'SIGTERM'], 'the runtime has left it alone');
 });
 
 test('its directory may be named from where the peer was started', async () => {
