@@ -3,6 +3,10 @@
 export const probeLimits = {
   /** Bytes of a command's output or a response that are kept. Kubernetes keeps the same. */
   outputBytesMax: 10 * 1024,
+  /** Bytes of a response's headers and chunk sizes. Go's HTTP client, which the kubelet uses, allows the same. */
+  headerBytesMax: 10 * 1024 * 1024,
+  /** Header fields in an HTTP/2 response. Far more than any server sends; Node's default is 128. */
+  headerFieldsMax: 10_000,
   /** Redirects that an HTTP probe follows, as in Kubernetes. */
   redirectsMax: 10,
   /** How long past its timeout the kubelet waits for a probe's result. Covers a slow container runtime. */

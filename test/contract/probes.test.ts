@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import http from 'node:http';
 import http2 from 'node:http2';
 import https from 'node:https';
+import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +22,7 @@ const flows = createFlowStreams(() => runtime);
 const runtime = createProcessRuntime({
   dir, hostIP: host, deliver: flows.intercept((event) => pending.get(event.op)?.(event.value)),
 });
-let sandbox, container, lastRequest;
+let sandbox, container, lastRequest, script;
 
 function call(request) {
   const op = `op-${pending.size}`;
@@ -44,6 +45,7 @@ function serveHttp(request, response) {
   const location = { '/moved': '/500', '/loop': '/loop', '/away': 'http://127.0.0.2:1/' }[request.url];
   if (location !== undefined) response.writeHead(302, { location }).end();
   else if (request.url === '/endless') response.write(Buffer.alloc(1 << 20));
+  else if (request.url === '/stall') response.write('so far');
   else if (request.url !== '/hang') response.writeHead(parseInt(request.url.slice(1))).end('body');
 }
 
@@ -64,6 +66,8 @@ async function listen(server) {
 test.before(async () => {
   ports.http = await listen(http.createServer(serveHttp));
   ports.https = await listen(https.createServer(await createAuthority('test'), serveHttp));
+  ports.http2 = await listen(http2.createSecureServer(await createAuthority('test'), serveHttp));
+  ports.script = await listen(net.createServer((socket) => socket.on('error', () => {}).once('data', () => script(socket))));
   ports.grpc = await listen(http2.createServer(serveGrpc));
   ports.closed = await listen(http.createServer());
   servers.pop().close();
@@ -101,6 +105,16 @@ for (const [route, direct] of [['direct', true], ['relayed', false]]) {
     assert.equal({ ...lastRequest.headers }, { 'host': 'shop.test', 'user-agent': 'kube-probe/1.36', 'connection': 'close' });
   });
 
+  test(`${route}: a server that speaks only HTTP/2, and a shell script`, async () => {
+    const overHttp2 = (path, more) => probe(get(path, { scheme: 'https', port: ports.http2, ...more }), direct);
+    assert.is(await overHttp2('/endless'), 'success');
+    assert.is(await overHttp2('/moved'), 'failure HTTP probe failed with statuscode: 500');
+    assert.is(await overHttp2('/200', { headers: [{ name: 'Host', value: 'shop.test' }, { name: 'A', value: 'b' }] }), 'success');
+    assert.equal([lastRequest.authority, lastRequest.headers.a], ['shop.test', 'b']);
+    script = (socket) => socket.end('HTTP/1.1 200 OK\nContent-Type: text/plain\n\nok');
+    for (const anyStatus of [false, true]) assert.is(await probe(get('/', { port: ports.script, anyStatus }), direct), 'success');
+  });
+
   test(`${route}: TCP and gRPC`, async () => {
     const grpc = (service, port = ports.grpc) => probe({ type: 'grpc', port, service }, direct);
     assert.is(await probe({ type: 'tcp', port: ports.http }, direct), 'success');
@@ -124,6 +138,27 @@ for (const [route, direct] of [['direct', true], ['relayed', false]]) {
 test('a server that never answers times out', async () => {
   assert.match(await probe(get('/hang'), true, 50), /^failure .*timed out/);
   assert.match(await probe({ type: 'grpc', service: '', port: await listen(http2.createServer()) }, true, 50), 'timed out');
+});
+
+test("a body that doesn't end is an error, not a failure, and a hook ignores it", async () => {
+  for (const server of [{}, { scheme: 'https', port: ports.http2 }]) {
+    // On a busy machine, the time may run out before the headers have arrived.
+    let result, timeoutMs = 50;
+    do result = await probe(get('/stall', server), true, timeoutMs *= 2);
+    while (/^failure .*timed out after/.test(result) && timeoutMs < 10_000);
+    assert.match(result, /^unknown .*status 200, but reading the body failed: timed out$/);
+  }
+  script = (socket) => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok');
+  assert.match(await probe(get('/', { port: ports.script })), /^unknown .*unexpected EOF$/);
+  assert.is(await probe(get('/', { port: ports.script, anyStatus: true })), 'success');
+  script = (socket) => socket.end();
+  for (const scheme of ['http', 'https']) assert.match(await probe(get('/', { port: ports.script, scheme })), /^failure (?!.*timed out)/);
+});
+
+test('an HTTPS hook falls back to HTTP, without its credentials', async () => {
+  const headers = [{ name: 'Authorization', value: 'Bearer x' }, { name: 'A', value: 'b' }];
+  assert.is(await probe(get('/201', { scheme: 'https', anyStatus: true, headers })), 'success');
+  assert.equal([lastRequest.url, lastRequest.headers.authorization, lastRequest.headers.a], ['/201', undefined, 'b']);
 });
 
 test('a command is judged by its exit code, its output is bounded, and it is killed at its timeout', async () => {

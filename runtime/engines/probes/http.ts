@@ -1,33 +1,54 @@
 // An HTTP probe, by Kubernetes' rules: 200 to 399 is a success, certificates aren't verified, and redirects
 // are followed only while they stay on the same host.
 
-import { request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
 import { isIPv6 } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
 import { versionInfo } from '../../../cluster/api/model/version.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { HttpAction, ProbeResult } from '../../../cluster/ports/probes.ts';
-import { failure, success } from './result.ts';
+import { exchange } from './http-exchange.ts';
+import type { Header } from './http-exchange.ts';
+import { errored, failure, success } from './result.ts';
 
 /** Connects to a port of the action's host. The caller closes the connection. */
 type Dial = (port: number) => Duplex;
 
 const redirectCodes = new Set([301, 302, 303, 307, 308]);
 
-export async function checkHttp(action: HttpAction, dial: Dial): Promise<ProbeResult> {
+/** `onTimeout` is told the result that applies if the time runs out from then on, once that is no longer a failure. */
+export async function checkHttp(
+  action: HttpAction, dial: Dial, onTimeout: (result: ProbeResult) => void = () => {},
+): Promise<ProbeResult> {
+  try {
+    return await follow(action, dial, onTimeout);
+  } catch (error) {
+    if (!action.anyStatus || action.scheme !== 'https' || !isPlainText(error)) throw error;
+    // The kubelet repeats a hook over HTTP if that is what the server speaks, but without credentials.
+    const headers = action.headers.filter(({ name }) => name.toLowerCase() !== 'authorization');
+    return follow({ ...action, scheme: 'http', headers }, dial, onTimeout);
+  }
+}
+
+const isPlainText = (error: unknown): boolean =>
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'].includes((error as NodeJS.ErrnoException).code ?? '');
+
+async function follow(action: HttpAction, dial: Dial, onTimeout: (result: ProbeResult) => void): Promise<ProbeResult> {
   let url = new URL(urlOf(action));
   for (let redirects = 0; redirects < probeLimits.redirectsMax; redirects++) {
-    const response = await get(url, headersOf(action, url), dial);
-    const { statusCode = 0, headers: { location } } = response;
+    const socket = dial(Number(url.port || (url.protocol === 'https:' ? 443 : 80)));
+    const { statusCode, location, body } = await exchange(socket, url, headersOf(action, url));
     const next = redirectCodes.has(statusCode) && location !== undefined ? new URL(location, url) : null;
     if (next?.hostname === url.hostname) {
-      response.destroy();
+      socket.destroy();
       url = next;
       continue;
     }
-    await skipBody(response);
+    // As in Kubernetes, a body that can't be read says nothing about a container, and doesn't fail a hook.
+    const unread = (why: string): ProbeResult =>
+      (action.anyStatus ? success : errored(`Get "${urlOf(action)}": status ${statusCode}, but reading the body failed: ${why}`));
+    onTimeout(unread('timed out'));
+    const error = await body;
+    if (error !== null) return unread(error.message);
     const healthy = action.anyStatus || (statusCode >= 200 && statusCode < 400);
     return healthy ? success : failure(`HTTP probe failed with statuscode: ${statusCode}`);
   }
@@ -38,28 +59,10 @@ export function urlOf({ scheme, host, port, path }: HttpAction): string {
   return `${scheme}://${isIPv6(host) ? `[${host}]` : host}:${port}${path.startsWith('/') ? '' : '/'}${path}`;
 }
 
-function get(url: URL, headers: string[], dial: Dial): Promise<IncomingMessage> {
-  const secure = url.protocol === 'https:';
-  return new Promise((resolve, reject) => {
-    const socket = dial(Number(url.port || (secure ? 443 : 80))).on('error', reject);
-    const createConnection = (): Duplex => secure ? connectTls({ socket, rejectUnauthorized: false }) : socket;
-    request({ path: url.pathname + url.search, headers, createConnection }, resolve).on('error', reject).end();
-  });
-}
-
-/** Names and values in turn. The probe's own headers replace the defaults; an empty one removes its default. */
-function headersOf({ headers, anyStatus }: HttpAction, url: URL): string[] {
+/** The probe's own headers replace the defaults; an empty one removes its default. */
+function headersOf({ headers, anyStatus }: HttpAction, url: URL): Header[] {
   const agent = `kube-${anyStatus ? 'lifecycle' : 'probe'}/${versionInfo.major}.${versionInfo.minor}`;
   const defaults = Object.entries({ 'Host': url.host, 'User-Agent': agent, 'Accept': '*/*', 'Connection': 'close' })
     .filter(([name]) => !headers.some((header) => header.name.toLowerCase() === name.toLowerCase()));
-  return [...defaults.flat(), ...headers.flatMap(({ name, value }) => value ? [name, value] : [])];
-}
-
-/** Reads the start of the body, so that the server doesn't log a reset connection for every probe. */
-async function skipBody(response: IncomingMessage): Promise<void> {
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > probeLimits.outputBytesMax) return;
-  }
+  return [...defaults, ...headers.filter(({ value }) => value).map(({ name, value }): Header => [name, value])];
 }
