@@ -9,6 +9,7 @@ import type { Change } from '../../cluster/state/types.ts';
 import { apiServicesController } from './controllers/apiservices.ts';
 import { createAutoscalerController } from './controllers/autoscaler/controller.ts';
 import { availabilityController } from './controllers/availability.ts';
+import { awaitedNodesController } from './controllers/awaited-nodes.ts';
 import { bootstrapController } from './controllers/bootstrap.ts';
 import { certificatesController } from './controllers/certificates.ts';
 import { createController } from './controllers/controller.ts';
@@ -94,6 +95,7 @@ const definitions: readonly ControllerDefinition[] = [
   deploymentController,
   replicaSetController,
   replicationController,
+  awaitedNodesController,
   daemonSetController,
   statefulSetController,
   volumeClaimController,

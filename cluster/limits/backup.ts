@@ -15,4 +15,9 @@ export const backupLimits = {
    * writes a second), so no resourceVersion is used twice and clients that kept one must list again.
    */
   revisionBump: 1_000_000_000,
+  /** Nodes that join within a day of a restore count as the old ones returning, and take over replicas. */
+  rejoinMsMax: 24 * 3_600_000,
+  /** How long replicas move after such a node joined; enough to pull their images. And the time between moves. */
+  spreadMs: 30 * 60_000,
+  spreadIntervalMs: 2_000,
 } as const;

@@ -9,6 +9,9 @@ import type { State } from '../../cluster/state/state.ts';
 import { readBackup, writeBackup } from '../admin/backup/file.ts';
 import type { Backup, Summary } from '../admin/backup/file.ts';
 import { createKeyFile, readKeyFile } from '../admin/backup/key.ts';
+import { obstacles } from '../admin/backup/obstacles.ts';
+import { isHeldByPod } from '../admin/backup/restored-state.ts';
+import { savedNodes } from '../admin/backup/saved-nodes.ts';
 import { createSchedule } from '../admin/backup/schedule.ts';
 import type { Schedule } from '../admin/backup/schedule.ts';
 import type { BackupSettings } from '../peer/settings.ts';
@@ -47,7 +50,25 @@ export function describeBackup(file: string, { createdAt, state }: Backup): stri
       'Each local volume needs a node of the same name, with its data copied into --dir before that node starts:',
       table(['CLAIM', 'NODE', 'DIRECTORY'], rows),
     ],
+    ...section('A node that joins under its old name gets these back:', ['NODE', 'LABELS', 'TAINTS'], nodeRows(state)),
+    ...section('These pods ran, but will wait until you create what they need:', ['POD', 'MISSING'],
+      obstacles(state).map(({ pod, missing }) => [pod, missing])),
+    ...section('These claims were being deleted while a pod used them. A restore keeps them:', ['CLAIM'],
+      list(state, storage.claims).filter((claim) => isHeldByPod(state, claim))
+        .map(({ metadata }) => [`${metadata.namespace}/${metadata.name}`])),
   ].join('\n');
+}
+
+const section = (title: string, head: string[], rows: string[][]): string[] =>
+  rows.length === 0 ? [] : [title, table(head, rows)];
+
+function nodeRows(state: State): string[][] {
+  return savedNodes(state).flatMap(({ metadata, labels, taints }) => {
+    const labelTexts = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+    const taintTexts = taints.map(({ key, value, effect }) => `${key}${value ? `=${value}` : ''}:${effect}`);
+    if (labelTexts.length + taintTexts.length === 0) return [];
+    return [[metadata.name, labelTexts.join(',') || '-', taintTexts.join(',') || '-']];
+  });
 }
 
 /** `directory` is relative to the peer's. */

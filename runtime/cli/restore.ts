@@ -65,7 +65,7 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   const fresh = [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))]
     .map(({ resource, object }) =>
       ({ key: keyOf(resource, object), object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }) }));
-  const state = restoredState(backup.state, fresh);
+  const state = restoredState(backup.state, fresh, settings.name);
   // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
   writeSettings(dir, { ...settings, membership: 'member' });
   await writeLog(dir, settings, state);

@@ -11,6 +11,7 @@ import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { withRestoredSettings } from '../../../cluster/state/restore.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
@@ -96,7 +97,7 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
     const metadata = { name, labels, annotations };
     const node = { apiVersion: 'v1', kind: 'Node', metadata, spec: {}, status };
     const birth = { uid: services.newUid(), nowWallMs: services.wallMs() };
-    return createOp(resources.nodes, newborn(node, birth));
+    return createOp(resources.nodes, newborn(withRestoredSettings(services.state(), node), birth));
   }
   const next: Node = {
     ...stored,

@@ -1,10 +1,13 @@
 // Opt-in rebalancing: evicts replicas from crowded nodes when the scheduler would put them on a node that returned.
 // A pod moves only to a node that became Ready after the pod was created, so its replacement never moves there again.
 
+import { admitOwn, controllerUser } from '../../../cluster/api/admission/own.ts';
+import { pod as podResource } from '../../../cluster/api/resources/pod.ts';
 import { chargeFor } from '../../../cluster/api/verbs/eviction.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { objectKey } from '../../../cluster/ids.ts';
+import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, disrupted, isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
@@ -13,6 +16,7 @@ import { isReplaceable } from '../../../cluster/objects/outages.ts';
 import { deletionOrder, isActive, isEnded } from '../../../cluster/objects/pod-state.ts';
 import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { claimable, dependents, get, list } from '../../../cluster/state/query.ts';
+import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsKey, timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../services.ts';
@@ -32,10 +36,11 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
   return {
     name: 'rebalance',
     component: 'rebalancer',
-    keysOf: (_, { key }) => key === timingsKey ? [roundKey] : [],
+    keysOf: (_, { type, key, object }) => key === timingsKey || (type === 'ADDED' && object.kind === 'Node') ? [roundKey] : [],
     allKeys: () => [roundKey],
     reconcile(state, _, { nowWallMs }) {
-      const intervalMs = timingsOf(state).rebalanceIntervalSeconds * 1000;
+      const intervalMs = isSpreadingAfterRestore(state, nowWallMs) ? backupLimits.spreadIntervalMs
+        : timingsOf(state).rebalanceIntervalSeconds * 1000;
       if (intervalMs === 0) return nothing;
       const waitMs = lastRoundMs + intervalMs - services.nowMs();
       if (waitMs > 0) return { steps: [], requeueAfterMs: waitMs };
@@ -46,7 +51,7 @@ export function createRebalancer(services: PeerServices, predict: Predict): Cont
       for (let left = Math.min(sets.length, failoverLimits.rebalanceSetsMax); left > 0; left--) {
         cursor = (cursor + 1) % sets.length;
         const move = nextMove(state, sets[cursor] as ReplicaSet, predict);
-        if (move !== null) steps.push(...evictionSteps(state, move, nowWallMs));
+        if (move !== null && isAdmissible(state, move.pod, nowWallMs)) steps.push(...evictionSteps(state, move, nowWallMs));
         if (steps.length === failoverLimits.rebalancedPodsMax) break;
       }
       return { steps, requeueAfterMs: intervalMs };
@@ -73,6 +78,10 @@ function nextMove(state: State, set: ReplicaSet, predict: Predict): Move | null 
     spec.nodeName === first.spec.nodeName && metadata.creationTimestamp < readySince);
   return pod === undefined ? null : { pod, target };
 }
+
+/** False if a replacement would be refused, for example because the pod's PriorityClass has been deleted. */
+const isAdmissible = (state: State, pod: Pod, nowWallMs: number): boolean =>
+  !isProblem(admitOwn(state, podResource, pod, controllerUser('replicaset-controller'), { nowWallMs }));
 
 /** Every replica is available, none is terminating, and no rollout is under way. */
 function isSettled(state: State, set: ReplicaSet, pods: readonly Pod[]): boolean {

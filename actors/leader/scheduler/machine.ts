@@ -325,8 +325,7 @@ function createCycle(
     if (!outcome.ok) {
       refused(context, outcome);
       for (const op of ops) updateStorageView(view.storage, op.key, get(services.state(), op.key));
-      // Admission would refuse it again, so the pod waits for its next regular attempt.
-      if (outcome.refusal.reason === 'Forbidden') return recorder.event(pod, 'Warning', 'FailedScheduling', outcome.refusal.message, term);
+      if (['Forbidden', 'Invalid'].includes(outcome.refusal.reason)) return denied(pod, outcome.refusal.message);
       if (ops.length > 0) moveUp(context.queue, services.nowMs(), () => true);
       // Somebody who was to go has changed, and nobody went.
       if (victims.length > 0) moveOne(context.queue, key, services.nowMs());
@@ -336,6 +335,13 @@ function createCycle(
       const message = `Preempted by pod ${pod.metadata.uid} on node ${room?.node ?? ''}`;
       recorder.event(victim, 'Normal', 'Preempted', message, term);
     }
+  }
+
+  /** Admission would refuse the same write again, so the pod says why and waits for its next regular attempt. */
+  function denied(pod: Pod, message: string): void {
+    recorder.event(pod, 'Warning', 'FailedScheduling', message, term);
+    const op = unschedulableOp(pod, message, '', services.wallMs());
+    if (op !== null) writer.submit([op], () => undefined);
   }
 
   function refused(context: SchedulerContext, { refusal }: SubmitOutcome & { ok: false }): void {

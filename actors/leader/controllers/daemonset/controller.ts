@@ -14,6 +14,7 @@ import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { revisionLabel, workloads } from '../../../../cluster/objects/workloads.ts';
 import type { ControllerRevision, DaemonSet, DaemonSetStatus } from '../../../../cluster/objects/workloads.ts';
 import { claimable, get, list } from '../../../../cluster/state/query.ts';
+import { awaitedNode, awaitedNodes } from '../../../../cluster/state/restore.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { claim, ownersOf } from '../claim.ts';
 import { nothing } from '../controller.ts';
@@ -41,6 +42,7 @@ export const daemonSetController: ControllerDefinition = {
 function affectedSets(state: State, change: Change): readonly string[] {
   const { resource } = splitKey(change.key);
   if (resource === workloads.revisions) return revisionOwners(state, change, daemonSets, 'DaemonSet');
+  if (resource === awaitedNodes) return keysOfAll(state, daemonSets);
   if (resource !== resources.nodes) return ownersOf(state, change, daemonSets, 'DaemonSet');
   const traits = (node: Node | null): unknown => [node?.metadata.labels ?? {}, node?.spec?.taints ?? []];
   const isSame = change.type === 'MODIFIED' && sameContent(traits(change.object), traits(change.previous));
@@ -71,7 +73,9 @@ const hashOf = ({ metadata }: ControllerRevision): string => metadata.labels?.[r
 function podSteps(
   state: State, set: DaemonSet, slots: readonly Slot[], hash: string, context: ReconcileContext,
 ): readonly Step[] {
-  const { create, remove } = planDaemons(set, slots, hash, context.nowWallMs);
+  // A node that returns after a restore first gets the pods that it had.
+  const present = slots.filter(({ node }) => awaitedNode(state, node) === null);
+  const { create, remove } = planDaemons(set, present, hash, context.nowWallMs);
   const { podsPerRoundMax } = workloadLimits;
   const creation: Creation = {
     owner: set, template: set.spec.template, user,

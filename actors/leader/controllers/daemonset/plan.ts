@@ -4,6 +4,7 @@ import { isReady } from '../../../../cluster/objects/conditions.ts';
 import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
+import { haltedRevisionAnnotation } from '../../../../cluster/state/restore.ts';
 import { recreationWaitMs } from '../replacement.ts';
 import { isAvailable, revisionOfPod } from '../workload-status.ts';
 import type { Slot } from './placement.ts';
@@ -23,6 +24,8 @@ export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string
   const maxUnavailable = Math.max(1, resolve(rollingUpdate?.maxUnavailable ?? 1, desired, Math.ceil));
   const available: Availability = (pod) => pod !== undefined && isAvailable(set, pod, nowWallMs);
 
+  const updates = type !== 'OnDelete' && !wasHalted(slots.flatMap(({ pods }) => pods), hash, available);
+
   const plan: Plan = { create: [], remove: [] };
   const pairs: Pair[] = [];
   for (const slot of slots) {
@@ -41,16 +44,22 @@ export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string
     );
     if (slot.down === true) {
       // The update may be what repairs a node that isn't ready, and replacing a broken pod costs no availability.
-      if (slot.wanted && type !== 'OnDelete' && old !== undefined && !available(old)) plan.remove.push(old);
+      if (slot.wanted && updates && old !== undefined && !available(old)) plan.remove.push(old);
       continue;
     }
     // A node that can't get a new pod keeps its old one, and doesn't hold up the others.
     if (slot.wanted || (old !== undefined && fresh !== undefined)) pairs.push({ slot, old, fresh });
   }
+  if (!updates) return plan;
   if (maxSurge > 0) rollWithSurge(plan, pairs, maxSurge, available);
-  else if (type !== 'OnDelete') rollInPlace(plan, pairs, maxUnavailable, available);
+  else rollInPlace(plan, pairs, maxUnavailable, available);
   return plan;
 }
+
+/** An update that had halted when a backup was taken stays halted until a pod of its revision is available. */
+const wasHalted = (pods: readonly Pod[], hash: string, available: Availability): boolean =>
+  pods.some(({ metadata }) => metadata.annotations?.[haltedRevisionAnnotation] === hash)
+  && !pods.some((pod) => revisionOfPod(pod) === hash && available(pod));
 
 /** Deletes old pods first. Their nodes get new ones once they are empty. */
 function rollInPlace(plan: Plan, pairs: readonly Pair[], maxUnavailable: number, available: Availability): void {

@@ -67,13 +67,12 @@ export interface World {
   routes(): readonly Route[] | null;
 }
 
-export function createWorld(): World {
-  const state = createState();
+export function createWorld(state: State = createState()): World {
   const queue: Waiting[] = [], gossip = new Map<PeerId, { status: Liveness; beat: Beat | null }>();
   const listeners: ((changes: readonly Change[]) => void)[] = [], refusals: SubmitOutcome[] = [];
-  let now = 0, sequence = 0, lastIndex = 0, term: Term = asTerm(1), commands = 0, submitted = 0;
+  let now = 0, sequence = 0, lastIndex: number = state.revision, term: Term = asTerm(1), commands = 0, submitted = 0;
   // The roles, flows and APIServices that every cluster has come first; the objects of a test count from one.
-  let uids = -[
+  let uids = state.revision - [
     ...defaultClusterRoles, ...defaultClusterRoleBindings, ...defaultRoles, ...defaultRoleBindings,
     ...defaultSchemas, ...defaultLevels, ...systemPriorityClasses, ...localServices(state), 'the default StorageClass',
   ].length;

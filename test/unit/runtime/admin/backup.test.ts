@@ -121,7 +121,7 @@ test('the schedule survives a restart, and prunes only its own files, after a su
   assert.equal(readdirSync(dir), [file(2), file(5), foreign]);
 });
 
-test('a restore drops what belonged to the old machines, and schedules bare pods again', () => {
+test('a restore drops what belonged to the old machines, and schedules pods again', () => {
   const { put, state } = sample(), namespace = 'kube-system';
   const token = secretFromToken({ id: 'abcdef', secret: '0123456789abcdef' }, 0);
   const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'job', uid: 'job', controller: true }];
@@ -134,7 +134,8 @@ test('a restore drops what belonged to the old machines, and schedules bare pods
   pod({ name: 'bare' });
   pod({ name: 'pinned', managedFields: [{ fieldsV1: { 'f:spec': { 'f:nodeName': {} } } }] });
   const restored = restoredState(state, []), podNamed = (name) => restored.objects.get(`core/pods/${namespace}/${name}`);
-  assert.equal(namesIn(restored), ['bare', 'finished', 'kube-system', 'password', 'pinned']);
+  assert.equal(namesIn(restored), ['bare', 'finished', 'kube-system', 'old', 'owned', 'password', 'pinned', 'restore']);
+  assert.not(restored.objects.get('core/nodes//old'));
   assert.equal([podNamed('bare').spec, podNamed('bare').status.phase], [{ containers: [] }, 'Pending']);
   assert.equal(podNamed('pinned').spec.nodeSelector, { 'kubernetes.io/hostname': 'old' });
   assert.is(restored.revision, 1_000_000_009);

@@ -64,6 +64,23 @@ for (const [updateStrategy, expected] of [
   });
 }
 
+for (const updateStrategy of [{}, { rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } }]) {
+  for (const [trouble, liveness] of [['dead', ['dead']], ['not ready', ['alive', false, 'broken']]]) {
+    test(`a node that is ${trouble} doesn't hold up ${JSON.stringify(updateStrategy)}, whatever the pods tolerate`, () => {
+      const cluster = running(3, { updateStrategy }, { tolerations: [{ operator: 'Exists' }] });
+      const images = () => cluster.all('pods').map(({ spec }) => `${spec.nodeName} ${spec.containers[0].image}`).sort();
+      cluster.world.setLiveness('id-1', ...liveness);
+      cluster.world.run(30_000);
+      cluster.patch('ds', 'agent', withImage('app:2'));
+      cluster.kubelet(6);
+      assert.equal(images(), ['peer-1 app:1', 'peer-2 app:2', 'peer-3 app:2']);
+      cluster.world.setLiveness('id-1', 'alive');
+      cluster.kubelet(6);
+      assert.equal(images(), ['peer-1 app:2', 'peer-2 app:2', 'peer-3 app:2']);
+    });
+  }
+}
+
 for (const kind of ['DaemonSet', 'StatefulSet', 'Deployment']) {
   test(`a ${kind} backs off when its node rejects every pod`, () => {
     const cluster = createCluster(1);

@@ -1,0 +1,50 @@
+// What a restored cluster remembers of the old one. No path of the API leads to these objects.
+
+import { objectKey, resourceName } from '../ids.ts';
+import type { ObjectKey } from '../ids.ts';
+import { backupLimits } from '../limits/backup.ts';
+import { resources } from '../objects/objects.ts';
+import { parseTime } from '../objects/time.ts';
+import type { KubeObject, Node, Pod, Taint } from '../objects/types.ts';
+import { get, list } from './query.ts';
+import type { State } from './state.ts';
+
+/** What a node gets back when it joins under its old name. Deleted once it has. */
+export interface AwaitedNode extends KubeObject {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly taints: readonly Taint[];
+  /** Kept out of the API meanwhile, because a DaemonSet deletes the pods of a missing node. */
+  readonly daemonPods: readonly Pod[];
+}
+
+export const awaitedNodes = resourceName('_shoal/awaitednodes');
+
+export const awaitedNode = (state: State, name: string): AwaitedNode | null =>
+  get<AwaitedNode>(state, objectKey(awaitedNodes, '', name));
+
+/** A new Node with the labels and taints that it had in the backup. Its own labels take precedence. */
+export function withRestoredSettings<T extends { metadata: { name: string; labels: object } }>(state: State, node: T): T {
+  const awaited = awaitedNode(state, node.metadata.name);
+  if (awaited === null) return node;
+  const { labels, taints } = awaited;
+  const metadata = { ...node.metadata, labels: { ...labels, ...node.metadata.labels } };
+  return { ...node, metadata, ...taints.length === 0 ? {} : { spec: { taints } } };
+}
+
+/** Its `creationTimestamp` is the time of the restore. */
+export const restoreMarkKey: ObjectKey = objectKey(resourceName('_shoal/settings'), '', 'restore');
+
+/** True for a while after a node has joined a freshly restored cluster, whose replicas all began on the first nodes. */
+export function isSpreadingAfterRestore(state: State, nowWallMs: number): boolean {
+  const restoredMs = parseTime(get(state, restoreMarkKey)?.metadata.creationTimestamp);
+  if (restoredMs === null || nowWallMs > restoredMs + backupLimits.rejoinMsMax) return false;
+  const nodes = list<Node>(state, resources.nodes);
+  return nodes.length > 1
+    && nodes.some(({ metadata }) => nowWallMs < (parseTime(metadata.creationTimestamp) ?? 0) + backupLimits.spreadMs);
+}
+
+/**
+ * On a restored pod of a DaemonSet: the revision at which its update had halted. The broken pod that halted it may
+ * be on a node that hasn't returned.
+ */
+export const haltedRevisionAnnotation = 'shoal.dev/halted-revision';
