@@ -56,7 +56,7 @@ function ofPair(name: string, path: BrokenPath): string {
     Unanswered: `${cut} ${useVxlan}`,
     NotForwarded: `Allow the pod range in the forward chain of the firewall on ${name}, then on ${path.node}; `
       + '`shoal doctor` there says how.',
-    LargePacketsLost: `Set \`mtu: "${path.bytes}"\` in the ConfigMap kube-system/shoal-network.`,
+    LargePacketsLost: `Set \`mtu: "${path.bytes}"\` in the ConfigMap kube-system/shoal-network, then restart the pods.`,
     ProbesDropped: 'A firewall drops only the probes. Allow 61000-61999/UDP within the pod range, or 8473/UDP between '
       + 'nodes that run pods as processes.',
   };

@@ -5,6 +5,11 @@ export const podNetworkLimits = {
   nodeSubnetPrefix: 24,
   /** Nodes that get a subnet in one command. A conflict on any of them repeats the whole command. */
   subnetsPerCommandMax: 32,
+  /** LANs that a node publishes, and exceptions from them. Nodes on a further LAN are reached through the tunnel. */
+  lansMax: 16,
+  /** The range of the pods' MTU in bytes: from what every IPv4 host accepts to a jumbo frame. */
+  mtuMin: 576,
+  mtuMax: 9_000,
   /** Node addresses in a LoadBalancer's status. Every node has a rule for each of them. */
   ingressAddressesMax: 32,
   /** Health check ports lie just below the node port range, so that they never collide with a node port. */

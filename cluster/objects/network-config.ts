@@ -16,6 +16,8 @@ export interface NetworkConfig {
   readonly backend: NetworkBackend;
   /** `none` leaves LoadBalancer Services to another controller, such as MetalLB. */
   readonly loadBalancer: 'nodes' | 'none';
+  /** An upper bound on the pods' MTU, as it was written. See `parseMtu`. */
+  readonly mtu?: string;
 }
 
 export const defaultNetworkConfig: NetworkConfig = {
@@ -27,9 +29,10 @@ export const networkConfigKey = objectKey(resources.configMaps, metadata.namespa
 
 export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | null {
   if (stored === null) return null;
-  const { clusterCIDR = '', backend, loadBalancer } = stored.data ?? {};
+  const { clusterCIDR = '', backend, mtu, loadBalancer } = stored.data ?? {};
   return {
     clusterCIDR,
+    ...mtu === undefined || mtu === '' ? {} : { mtu },
     backend: backend === 'vxlan' ? 'vxlan' : 'auto',
     loadBalancer: loadBalancer === 'none' ? 'none' : 'nodes',
   };
@@ -44,6 +47,12 @@ export interface NewConfigMap {
 export function networkConfigObject(config: NetworkConfig): NewConfigMap {
   const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { ...config } };
   return { resource: resources.configMaps, object };
+}
+
+/** Returns the MTU in bytes, or the reason why `text` can't be one. */
+export function parseMtu(text: string): number | string {
+  const { mtuMin, mtuMax } = podNetworkLimits, mtu = /^\d+$/.test(text) ? Number(text) : 0;
+  return mtu >= mtuMin && mtu <= mtuMax ? mtu : `must be a number of bytes from ${mtuMin} to ${mtuMax}`;
 }
 
 const reservedRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4'];

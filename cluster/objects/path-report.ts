@@ -16,7 +16,7 @@ const phrases = {
   Unanswered: 'gets no answer over the pod network from',
   LargePacketsLost: 'loses packets over BYTES bytes to',
   /** The path works, except for the probes. */
-  ProbesDropped: 'can\'t probe, but does reach,',
+  ProbesDropped: 'can\'t probe',
 } as const;
 
 export type PathFault = keyof typeof phrases;

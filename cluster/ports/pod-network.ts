@@ -2,12 +2,15 @@
 
 import type { Subnet } from '../objects/ipv4.ts';
 import type { NetworkConfig } from '../objects/network-config.ts';
+import type { Lan } from '../objects/node-lans.ts';
 
 export interface PodNetworkPort {
   /** Replaces the previous plan. The adapter retries by itself, and what it sets up outlives the peer. */
   configure(plan: NetworkPlan): void;
   /** Whether this node's pods are attached to a bridge that has the first address of its subnet. */
   usesBridge?(): boolean;
+  /** The LANs that this host is attached to. Null until they are known, and where the node routes no pod traffic. */
+  lans?(): readonly Lan[] | null;
 }
 
 export interface NetworkPlan {
@@ -25,6 +28,8 @@ export interface NetworkNode {
   readonly name: string;
   readonly address: string;
   readonly subnet: Subnet | null;
+  /** Absent until the node has published them. */
+  readonly lans?: readonly Lan[];
 }
 
 /** A pod is identified by uid, so that its rules can be in force before it has reported an address. */

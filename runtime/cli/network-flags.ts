@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { defaultNetworkConfig, parseClusterCidr } from '../../cluster/objects/network-config.ts';
+import { defaultNetworkConfig, parseClusterCidr, parseMtu } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
 import { hostNetworkIn } from '../admin/host-networks.ts';
@@ -12,6 +12,7 @@ import { WrongCall } from './arguments.ts';
 export interface NetworkFlags {
   readonly clusterCidr?: string;
   readonly podNetwork?: NetworkConfig['backend'];
+  readonly podMtu?: string;
   readonly loadBalancer?: NetworkConfig['loadBalancer'];
 }
 
@@ -21,6 +22,7 @@ export function addNetworkFlags(command: Command): Command {
       `pod addresses of a new cluster (default: ${defaultNetworkConfig.clusterCIDR} or the next free /16)`, clusterCidr)
     .addOption(new Option('--pod-network <backend>', 'vxlan tunnels pod traffic even within a LAN (default: auto)')
       .choices(['auto', 'vxlan']))
+    .option('--pod-mtu <bytes>', 'lowers the pods\' MTU in a new cluster (default: the interface\'s minus 50)', podMtu)
     .addOption(new Option('--load-balancer <mode>', 'what serves LoadBalancer Services (default: nodes)')
       .choices(['nodes', 'none']));
 }
@@ -31,9 +33,15 @@ function clusterCidr(text: string): string {
   return text;
 }
 
+function podMtu(text: string): string {
+  const mtu = parseMtu(text);
+  if (typeof mtu === 'string') throw new InvalidArgumentError(`it ${mtu}`);
+  return String(mtu);
+}
+
 /** Flags win over stored settings. Refuses to found a cluster on a range that this host already uses. */
 export function networkSettings(flags: NetworkFlags, known: Settings, joins: boolean): Partial<NetworkConfig> {
-  const { clusterCidr: clusterCIDR, podNetwork: backend, loadBalancer } = flags;
+  const { clusterCidr: clusterCIDR, podNetwork: backend, podMtu: mtu, loadBalancer } = flags;
   const founds = known.membership === 'none' && !joins;
   const overlap = founds ? hostNetworkIn(clusterCIDR ?? '') : null;
   if (overlap !== null) {
@@ -43,6 +51,7 @@ export function networkSettings(flags: NetworkFlags, known: Settings, joins: boo
     ...known.network,
     ...clusterCIDR === undefined ? {} : { clusterCIDR },
     ...backend === undefined ? {} : { backend },
+    ...mtu === undefined ? {} : { mtu },
     ...loadBalancer === undefined ? {} : { loadBalancer },
   };
 }

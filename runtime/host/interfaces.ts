@@ -7,6 +7,8 @@ export interface HostAddress { readonly ip: string; readonly device: string }
 
 const virtualDevice = /^(docker|br-[0-9a-f]{12}$|veth|virbr|cni|flannel|podman|lx[cd]br|shoal)/;
 
+export const isVirtualDevice = (device: string): boolean => virtualDevice.test(device);
+
 /** IPv4 addresses that other machines may reach, those on the default route's interface first. */
 export function hostAddresses(): HostAddress[] {
   const preferred = defaultDevice();

@@ -93,6 +93,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       overriddenFlags(requested, plan.config).forEach(warn);
       update();
     },
+    lans: () => (onLoopback ? null : kernel?.lans ?? null),
     bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
     openBridge(dir) {
@@ -138,7 +139,7 @@ function kernelObstacle(engine: EngineReach | null): string | null {
 function overriddenFlags(requested: Partial<NetworkConfig>, stored: NetworkConfig | null): readonly string[] {
   const keys = Object.keys(requested) as (keyof NetworkConfig)[];
   return keys.filter((key) => stored !== null && stored[key] !== requested[key]).map((key) =>
-    `the cluster's ${key} is ${stored?.[key]}, not ${requested[key]} as this peer was told; `
+    `the cluster's ${key} is ${stored?.[key] ?? 'unset'}, not ${requested[key]} as this peer was told; `
     + 'to change it, edit the ConfigMap kube-system/shoal-network');
 }
 

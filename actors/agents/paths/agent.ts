@@ -1,11 +1,12 @@
 // Probes the paths to other nodes' pods, tells the other agents which nodes to avoid, and reports what is broken.
-// It works without a quorum, and starts at the feature level at which every member answers probes.
+// It also publishes the node's LANs. It works without a quorum, from the feature level at which all members take part.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
+import { withLans } from '../../../cluster/objects/node-lans.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/path-report.ts';
@@ -74,7 +75,9 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
       skipped = toSkip;
       changed();
     }
-    if (node !== null && !awaitsEvidence(stored)) write(node);
+    if (node === null) return;
+    const reported = awaitsEvidence(stored) ? node : withPathConditions(node, standing, services.wallMs());
+    write(node, withLans(reported, host?.ports.podNetwork?.lans?.() ?? null));
   }
 
   /** A peer that has just started, or is reopening its sockets, knows less than its Node already says. */
@@ -84,8 +87,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   }
 
   /** A write that fails is repeated after the next round. */
-  function write(node: Node): void {
-    const next = withPathConditions(node, standing, services.wallMs());
+  function write(node: Node, next: Node): void {
     if (next === node || isWriting) return;
     isWriting = true;
     services.submit([updateOp(resources.nodes, node, next)], null, () => { isWriting = false; });

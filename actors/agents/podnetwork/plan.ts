@@ -2,6 +2,7 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
+import { lansOf } from '../../../cluster/objects/node-lans.ts';
 import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
@@ -41,7 +42,8 @@ function networkNodes(nodes: readonly Node[]): readonly NetworkNode[] {
 function networkNode(node: Node): NetworkNode | null {
   const address = internalAddress(node);
   if (address === null || owningPeer(node) === null) return null;
-  return { name: node.metadata.name, address, subnet: podSubnet(node) };
+  const lans = lansOf(node);
+  return { name: node.metadata.name, address, ...lans && { lans }, subnet: podSubnet(node) };
 }
 
 function hostPortsOf(pod: Pod): readonly HostPort[] {

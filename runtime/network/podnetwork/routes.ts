@@ -15,8 +15,8 @@ const vxlanId = 83;
 export async function ensureRoutes(names: KernelNames, remotes: readonly Remote[]): Promise<void> {
   const present = new Set(readRoutes().filter(({ metric }) => metric === names.metric)
     .map(({ to, via, device }) => `${formatSubnet(to)} via ${via} dev ${device}`));
-  const wanted = new Set(remotes.map(({ address, subnet, device }) => {
-    const via = device === null ? formatAddress(subnet.base) : address;
+  const wanted = new Set(remotes.map(({ address, subnet, device, nextHop = address }) => {
+    const via = device === null ? formatAddress(subnet.base) : nextHop;
     return `${formatSubnet(subnet)} via ${via} dev ${device ?? names.tunnel}`;
   }));
   await runBatch('ip', [

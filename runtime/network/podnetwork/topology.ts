@@ -1,11 +1,16 @@
 // Decides how this host reaches the pods of each other node.
 
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { contains, formatSubnet, isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import { parseMtu } from '../../../cluster/objects/network-config.ts';
+import { sharedLan } from '../../../cluster/objects/node-lans.ts';
+import type { Lan } from '../../../cluster/objects/node-lans.ts';
+import type { NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import { overlappingNetwork } from './cluster-cidr.ts';
 import { isForeignRoute } from './host.ts';
 import type { HostLink, HostRoute } from './host.ts';
+import { lansIn } from './lans.ts';
 
 export interface Topology {
   /** This node's subnet. Null if it has none that is safe to use. */
@@ -14,6 +19,8 @@ export interface Topology {
   /** The tunnel's source address. Null if the node's address is not on this host, as behind NAT. */
   readonly source: string | null;
   readonly remotes: readonly Remote[];
+  /** What this node should publish. */
+  readonly lans: readonly Lan[];
   readonly warnings: readonly string[];
 }
 
@@ -22,10 +29,12 @@ export interface Remote {
   readonly subnet: Subnet;
   /** The interface on whose LAN the node is. Null if it is reached through the tunnel. */
   readonly device: string | null;
+  /** The node's address on that LAN, if it may differ from `address`. */
+  readonly nextHop?: string;
 }
 
 /** Pods leave room for the VXLAN header even on one LAN, because a distant node can join while they run. */
-const vxlanOverhead = 50;
+export const vxlanOverhead = 50;
 
 export function topologyOf(
   { config, self, nodes }: NetworkPlan, links: readonly HostLink[], all: readonly HostRoute[],
@@ -50,23 +59,38 @@ export function topologyOf(
     return false;
   }
 
+  /** From what both ends have published, even if this host's routes have changed since. */
+  function wayTo({ name, address, lans }: NetworkNode): Pick<Remote, 'device' | 'nextHop'> {
+    if (config?.backend === 'vxlan') return { device: null };
+    if (self?.lans === undefined || lans === undefined) return { device: lanDevice(address) };
+    const shared = sharedLan({ ...self, lans: self.lans }, { name, address, lans }), link = linkWith(shared?.own ?? '');
+    return shared === null || link === undefined ? { device: null } : { device: link.name, nextHop: shared.other };
+  }
+
   function lanDevice(address: string): string | null {
     const [best] = routes.filter(({ to }) => contains(to, address)).sort((a, b) => b.to.prefix - a.to.prefix);
     const link = links.find(({ name }) => name === best?.device);
     // WireGuard and similar links look directly connected, but don't deliver by next hop.
-    return config?.backend !== 'vxlan' && best?.via === null && link?.ethernet === true ? link.name : null;
+    return best?.via === null && link?.ethernet === true ? link.name : null;
   }
 
-  const remotes = nodes.flatMap(({ name, address, subnet }) => {
+  const remotes = nodes.flatMap((node) => {
+    const { name, address, subnet } = node;
     const onThisHost = name === self?.name || isLoopback(address) || linkWith(address) !== undefined;
     if (onThisHost || subnet === null || !isSafe(subnet, address)) return [];
-    return [{ address, subnet, device: lanDevice(address) }];
+    return [{ address, subnet, ...wayTo(node) }];
   });
+  const bound = config?.mtu === undefined ? Infinity : parseMtu(config.mtu);
+  if (typeof bound === 'string') {
+    warnings.push(`the mtu ${JSON.stringify(config?.mtu)} in the ConfigMap kube-system/shoal-network is ignored: it ${bound}`);
+  }
+  const fitting = Math.min(uplink?.mtu ?? 1500, podNetworkLimits.mtuMax) - vxlanOverhead;
   return {
     subnet: self?.subnet && isSafe(self.subnet, self.address) ? self.subnet : null,
-    mtu: Math.min(uplink?.mtu ?? 1500, 9000) - vxlanOverhead,
+    mtu: typeof bound === 'string' ? fitting : Math.min(fitting, bound),
     source: ownLink === undefined ? null : self?.address ?? null,
     remotes,
+    lans: lansIn(self?.address ?? '', links, routes),
     warnings,
   };
 }

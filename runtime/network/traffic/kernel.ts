@@ -4,6 +4,7 @@
 import { EventEmitter, once } from 'node:events';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import type { Lan } from '../../../cluster/objects/node-lans.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
@@ -51,6 +52,7 @@ export class Kernel {
   #loaded: Wanted | null = null;
   #swept: Frontends = new Map();
   #bridge: Bridge | null = null;
+  #lans: readonly Lan[] | null = null;
   #hasTunnel = false;
   /** What the links were last set up from, and when. */
   #linked = { inputs: '', atMs: 0 };
@@ -67,6 +69,10 @@ export class Kernel {
       this.#checkDue = true;
       this.#schedule();
     }, podNetworkLimits.repairIntervalMs).unref();
+  }
+
+  get lans(): readonly Lan[] | null {
+    return this.#lans;
   }
 
   get bridge(): Bridge | null {
@@ -148,6 +154,7 @@ export class Kernel {
     const links = await readLinks();
     const topology = topologyOf(plan, links, readRoutes());
     const { subnet, mtu, remotes } = topology;
+    this.#lans = topology.lans;
     for (const warning of topology.warnings) warn(warning);
     await this.#step('allow forwarding', () => allowForwarding(names));
     this.#hasTunnel = subnet !== null && remotes.some(({ device }) => device === null);
