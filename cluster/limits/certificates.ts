@@ -22,6 +22,8 @@ export const certificateLimits = {
   rotationCheckMs: 600_000,
   /** Rotations that a client can miss and still verify the server. Each adds 500 bytes to a handshake. */
   previousAuthoritiesMax: 4,
+  /** Signatures checked in the search for one certificate's chain, as in Go. It bounds what a crafted chain costs. */
+  chainSignatureChecksMax: 100,
   /** Join tokens deleted by one log entry at the end of a rotation. */
   tokenRevocationsMax: 512,
 } as const;

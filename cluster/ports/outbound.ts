@@ -7,8 +7,8 @@ export type { OutboundRequest, OutboundAddress, OutboundResult, OutboundFailure 
 /**
  * Calls over HTTPS to servers of the cluster's users: webhooks, aggregated APIs. Each call has one
  * completion, an answer or a failure, within its time; none once it is cancelled. A call is repeated by the
- * adapter only where it was sent over a kept connection that turns out closed. Redirects are not followed,
- * proxies not used.
+ * adapter only where it was sent over a kept connection that turns out closed. Redirects are not followed.
+ * Servers outside the cluster are called through the host's proxy, if it has one.
  */
 export interface OutboundPort {
   /** `id` is used once. Of an answer no more than `limits.calloutAnswerBytesMax` bytes are taken. */

@@ -73,15 +73,17 @@ WantedBy=multi-user.target
 /** Null if `shoal install` didn't write this unit. */
 export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirectory=(.+)$/m.exec(unit)?.[1] ?? null;
 
+const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS_PROXY|https_proxy|NO_PROXY|no_proxy';
+
 /** The variables that the peer must see as the installer does, as an EnvironmentFile. Empty if none is set. */
 export function environmentText(env: NodeJS.ProcessEnv): string {
-  const names = Object.keys(env).filter((name) => /^DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)$/.test(name));
+  const names = Object.keys(env).filter((name) => new RegExp(`^(${inherited})$`).test(name));
   return names.sort().map((name) => `${name}="${env[name]?.replace(/["\\$`]/g, '\\$&')}"\n`).join('');
 }
 
 /** Whether an EnvironmentFile holds nothing but what `environmentText` writes. */
 export const isInstallersEnvironment = (text: string): boolean =>
-  /^(DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)=".*"\n)+$/.test(text);
+  new RegExp(`^((${inherited})=".*"\\n)+$`).test(text);
 
 /** As `systemd-escape --path --suffix=mount` gives it. */
 function mountUnitOf(path: string): string {

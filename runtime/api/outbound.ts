@@ -7,12 +7,14 @@
 // buffers. What was sent over a kept connection that turns out closed is sent once more, if that can't harm.
 
 import { Agent, request as httpsRequest } from 'node:https';
+import type { RequestOptions } from 'node:https';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { isIP } from 'node:net';
 import { limits } from '../../cluster/limits.ts';
 import type {
   OutboundEvent, OutboundFailure, OutboundPort, OutboundRequest, OutboundResult,
 } from '../../cluster/ports.ts';
+import { openConnection } from './outbound/connect.ts';
+import type { Environment } from './outbound/proxy-settings.ts';
 
 export interface Outbound extends OutboundPort {
   /** Ends all calls; nothing more comes of them. */
@@ -29,13 +31,28 @@ interface Call {
   /** A streamed answer, once its head has come. */
   answer: IncomingMessage | null;
   repeated: boolean;
+  /** Set while a connection is being opened for this call. */
+  connecting: AbortController | null;
 }
 
-export function createOutbound(deliver: (event: OutboundEvent) => void): Outbound {
-  const agent = new Agent({
+type CallOptions = RequestOptions & { readonly call: Call };
+
+/** `env` names the host's proxy. */
+export function createOutbound(deliver: (event: OutboundEvent) => void, env: Environment = process.env): Outbound {
+  const pooled = new Agent({
     keepAlive: true, maxFreeSockets: limits.calloutConnectionsKeptMax, scheduling: 'lifo',
     timeout: limits.calloutConnectionKeptMs,
   });
+  const unpooled = new Agent();
+  for (const agent of [pooled, unpooled]) {
+    agent.createConnection = (options, done) => {
+      const { call } = options as CallOptions;
+      call.connecting = new AbortController();
+      openConnection(call.request, env, call.connecting.signal).finally(() => { call.connecting = null; })
+        .then((socket) => done?.(null, socket), (error: Error) => done?.(error, undefined as never));
+      return undefined;
+    };
+  }
   const open = new Map<string, Call>();
 
   function settle(call: Call, result: OutboundResult): void {
@@ -48,13 +65,13 @@ export function createOutbound(deliver: (event: OutboundEvent) => void): Outboun
 
   function fail(call: Call, reason: OutboundFailure['reason'], detail = ''): void {
     settle(call, { ok: false, failure: { reason, detail, address: call.request.address } });
-    call.sent?.destroy();
+    abort(call);
   }
 
   function send(call: Call): void {
     if (!open.has(call.id)) return;
     try {
-      call.sent = httpsRequest(optionsOf(call.request, mayRepeat(call) ? agent : false));
+      call.sent = httpsRequest(optionsOf(call, mayRepeat(call) ? pooled : unpooled));
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       return fail(call, 'broken', why);
@@ -120,7 +137,7 @@ export function createOutbound(deliver: (event: OutboundEvent) => void): Outboun
 
   function start(id: string, request: OutboundRequest, credit: number | null): void {
     const call: Call = {
-      id, request, credit, sent: null, answer: null, repeated: false,
+      id, request, credit, sent: null, answer: null, repeated: false, connecting: null,
       timer: setTimeout(() => fail(call, 'timeout'), Math.max(1, request.timeoutMs)),
     };
     open.set(id, call);
@@ -141,17 +158,22 @@ export function createOutbound(deliver: (event: OutboundEvent) => void): Outboun
       if (call === undefined) return;
       open.delete(id);
       clearTimeout(call.timer);
-      call.sent?.destroy();
+      abort(call);
     },
     close() {
       for (const call of [...open.values()]) {
         open.delete(call.id);
         clearTimeout(call.timer);
-        call.sent?.destroy();
+        abort(call);
       }
-      agent.destroy();
+      pooled.destroy();
     },
   };
+}
+
+function abort({ connecting, sent }: Call): void {
+  connecting?.abort();
+  sent?.destroy();
 }
 
 /**
@@ -162,16 +184,15 @@ export function createOutbound(deliver: (event: OutboundEvent) => void): Outboun
 const mayRepeat = ({ credit, request: { method } }: Call): boolean =>
   credit === null || method === 'GET' || method === 'HEAD';
 
-function optionsOf(
-  request: OutboundRequest, agent: Agent | false,
-): Parameters<typeof httpsRequest>[1] & object {
+/** The agent uses the TLS options only to tell which calls may share a connection. */
+function optionsOf(call: Call, agent: Agent): CallOptions {
+  const { request } = call;
   const { address, serverName, caBundle, body, unverified, identity } = request;
   const length = body === null ? 0 : Buffer.byteLength(body);
   return {
-    agent, method: request.method, host: address.host, port: address.port, path: request.path,
-    // An address is no name to be told in the greeting: the certificate is held against the host itself.
-    servername: isIP(serverName) === 0 ? serverName : '',
-    ...caBundle === null ? {} : { ca: Buffer.from(caBundle, 'base64') },
+    call, agent, method: request.method, host: address.host, port: address.port, path: request.path,
+    servername: serverName,
+    ...caBundle === null ? {} : { ca: caBundle },
     ...unverified === true ? { rejectUnauthorized: false } : {},
     ...identity,
     headers: {
@@ -202,6 +223,7 @@ function reasonOf(error: NodeJS.ErrnoException, { serverName }: OutboundRequest)
     case 'ENOTFOUND': case 'EAI_AGAIN': return { reason: 'unknown-host', detail: '' };
     case 'CERT_HAS_EXPIRED': case 'CERT_NOT_YET_VALID':
       return untrusted('certificate has expired or is not yet valid');
+    case 'INVALID_PURPOSE': return untrusted('certificate specifies an incompatible key usage');
     case 'ERR_TLS_CERT_ALTNAME_INVALID': return untrusted(`certificate is not valid for ${serverName}`);
     case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE': case 'DEPTH_ZERO_SELF_SIGNED_CERT': case 'CERT_UNTRUSTED':
     case 'SELF_SIGNED_CERT_IN_CHAIN': case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':

@@ -19,6 +19,7 @@ test('paths stay paths in the unit, and it outwaits the grace period', () => {
   assert.equal([unit('/my data'), '[Unit]\n'].map(dataDirectoryOf), ['/my data', null]);
   for (const dir of ['/a\nb', '/%h', '/$HOME', '/a"b']) assert.throws(() => unit(dir), /choose a path/);
   assert.is(environmentText({ DOCKER_HOST: 'unix:///d', SHOAL_TOKEN: 'secret' }), 'DOCKER_HOST="unix:///d"\n');
+  assert.is(environmentText({ HTTPS_PROXY: 'p:3128', no_proxy: '.lan' }), 'HTTPS_PROXY="p:3128"\nno_proxy=".lan"\n');
 });
 
 test('install joins once, and never creates or switches a cluster by mistake', async () => {
