@@ -12,6 +12,7 @@ import type { RuntimeCalls } from './agents/runtime.ts';
 import type { Callouts } from './core/callouts.ts';
 import type { Core, Timers } from './core/core.ts';
 import { incarnationFact } from './core/runs.ts';
+import type { Health } from './health/health.ts';
 import type { Membership } from './membership/membership.ts';
 import type { CatchUp } from './replication/catch-up.ts';
 import type { Replication } from './replication/replication.ts';
@@ -24,20 +25,23 @@ export interface Recipients {
   readonly membership: Membership;
   readonly api: ApiServer;
   readonly agents: Agents;
+  readonly health?: Pick<Health, 'disk'>;
   readonly runtime: RuntimeCalls;
   readonly host: HostCalls;
   readonly callouts: Callouts;
 }
 
 export function createDispatcher(core: Core, recipients: Recipients): (event: PeerEvent) => void {
-  const { timers, replication, catchUp, membership, api, agents, runtime, host, callouts } = recipients;
+  const { timers, replication, catchUp, membership, api, agents, health, runtime, host, callouts } = recipients;
 
   function dispatch(event: PeerEvent): void {
     switch (event.type) {
       case 'timer': return timers.fire(event.key);
 
       case 'fact-saved': return event.name === incarnationFact ? core.runs.saved() : undefined;
+      case 'disk-probed': return health?.disk.event(event);
       case 'persisted': case 'snapshot-saved': case 'disk-failed':
+        health?.disk.event(event);
         replication.log.disk(event);
         membership.persisted();
         return catchUp.persisted();

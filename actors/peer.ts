@@ -14,6 +14,7 @@ import { createCore, releaseOf } from './core/core.ts';
 import type { PeerConfig } from './core/core.ts';
 import { incarnationAfter, recoveredState, storedLevelMismatch } from './core/restart.ts';
 import { createDispatcher } from './dispatch.ts';
+import { createHealth } from './health/health.ts';
 import { createLeadership } from './leader/leadership.ts';
 import { createFounding } from './membership/founding.ts';
 import { createMembership } from './membership/membership.ts';
@@ -87,10 +88,17 @@ export function createPeer(
     },
     leading: (term) => leadership.lead(term),
     liveness,
-    heartbeat: (peer) => leadership.liveness(peer),
+    heartbeat(peer) {
+      health.heartbeat(peer);
+      leadership.liveness(peer);
+    },
+    progress() {
+      health.review();
+      if (replication.progress.isLost()) api.logLost();
+    },
     node() {
       const reason = config.hostProblem?.() ?? null;
-      return { ...reason === null ? agents.kubelet.ready() : { ready: false, reason }, ...agents.kubelet.free() };
+      return { ...reason === null ? health.readiness() : { ready: false, reason }, ...agents.kubelet.free() };
     },
     failed: stop,
   });
@@ -111,6 +119,7 @@ export function createPeer(
   });
   const founding = createFounding(core, services);
   const agents = createAgents(asKubelet(services), replication.gossip.beatNow);
+  const health = createHealth(core, { replication, agents, runtime: calls.runtime });
   const leadership = createLeadership(services, (term) => {
     lifecycle({ type: 'leader', leads: term !== null, term: term ?? replication.term() });
     founding.leads(term);
@@ -118,6 +127,7 @@ export function createPeer(
   const api = createApiServer(core, {
     replication, membership, kubelet: agents.kubelet, callouts: calls.callouts, phase: phaseNow,
     runtimeMetrics: calls.runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
+    findings: health.findings,
   });
   const catchUp = createCatchUp(core, replication, {
     isolated() {
@@ -132,7 +142,7 @@ export function createPeer(
     },
     durable: () => lifecycle({ type: 'durable' }),
   });
-  const dispatch = createDispatcher(core, { timers, replication, catchUp, membership, api, agents, ...calls });
+  const dispatch = createDispatcher(core, { timers, replication, catchUp, membership, api, agents, health, ...calls });
 
   function liveness(peer: PeerId): void {
     agents.liveness(peer);
@@ -153,6 +163,7 @@ export function createPeer(
     else if (config.join !== null) lifecycle({ type: 'joining', address: config.join.address });
     else return stop('this peer is not a member of a cluster; use `shoal join`');
     replication.start();
+    health.start();
     if (isMember) catchUp.start();
     // A log that is not caught up may list only members that are gone by now. Joining again gets a current list.
     if (!isMember || !replication.log.isCaughtUp()) membership.joining.start();

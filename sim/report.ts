@@ -117,6 +117,7 @@ export function fieldsText(event: PeerEvent): string {
     case 'persisted': return String(event.token);
     case 'snapshot-saved': return String(event.index);
     case 'fact-saved': return event.name;
+    case 'disk-probed': return event.error ?? '';
     case 'disk-failed': return event.message;
     case 'runtime-done': return `${event.op} ${event.value}`;
     case 'runtime-failed': return `${event.op} ${event.failure.reason}: ${event.failure.message}`;

@@ -1,6 +1,7 @@
 // An agent runs on every peer, leader or not, and keeps something on its node in line with the cluster state.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
 import type { Concerns } from '../../cluster/state/concerns.ts';
 import type { Change } from '../../cluster/state/types.ts';
@@ -19,12 +20,14 @@ export interface Agent {
   changes?(concerns: Concerns, changes: readonly Change[]): void;
   /** A snapshot replaced the state. An agent without this method gets the difference through `changes`. */
   reset?(): void;
-  /** A member became alive, suspect or dead, or was removed. `services.liveness` has its status. */
+  /** A member became alive, suspect or dead, was removed, or its self-checks began or ceased to fail. */
   liveness?(peer: PeerId): void;
   /** The result of `Reachability.unreachable` changed. */
   reachability?(): void;
   /** Handlers for the events of host ports, other than replies to calls. */
   readonly on?: { readonly [Name in HostPortName]?: (event: HostEventOf<Name>) => void };
+  /** What is broken in this agent's part of the node. Polled every second; a finding makes the node NotReady. */
+  finding?(): Finding | null;
   /** The peer is stopping. Containers, routes and mounts stay in place. */
   stop?(): void;
 }

@@ -1,6 +1,7 @@
 // Creates a peer's agents and passes each event to all of them.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
@@ -31,6 +32,7 @@ export interface Agents {
   event(event: HostEvent): void;
   /** Call after anything that may have changed whether this node can run pods. */
   reviewReadiness(): void;
+  findings(): readonly Finding[];
   /** Tells the cluster that this node is about to stop and will be back. */
   announceStop(done: () => void): void;
   /** Stops the pods. It announces no restart, so that replicas are replaced without delay. */
@@ -70,6 +72,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     paths,
     reviewReadiness,
     start,
+    findings: () => agents.flatMap((agent) => agent.finding?.() ?? []),
     announceStop: notice.announce,
     shutDown(grace, done) {
       const pods = kubelet.beginShutdown();

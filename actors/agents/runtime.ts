@@ -12,6 +12,8 @@ export interface RuntimeCalls {
   /** Takes the object that was passed to `call`. */
   cancel(call: RuntimeCall): void;
   completed(event: Extract<ContainersEvent, { type: 'runtime-done' | 'runtime-failed' }>): void;
+  /** How many calls the engine has answered, in time or late. */
+  answers(): number;
   families(): readonly Family[];
 }
 
@@ -33,7 +35,7 @@ export function createRuntimeCalls(core: Core): RuntimeCalls {
   const open = new Map<string, (result: RuntimeResult) => void>();
   const counted = new Map<string, Counted>();
   const ops = new WeakMap<RuntimeCall, string>();
-  let last = 0;
+  let last = 0, answers = 0;
   function count(call: RuntimeCall, sinceMs: number, { ok }: RuntimeResult): void {
     const name = operations[call.call];
     const one = counted.get(name) ?? { errors: 0, seconds: newDistribution(buckets) };
@@ -72,7 +74,9 @@ export function createRuntimeCalls(core: Core): RuntimeCalls {
       core.disarm(`runtime/${op}`);
       core.ports.containers.cancel?.(op);
     },
+    answers: () => answers,
     completed(event) {
+      if (event.type === 'runtime-done' || event.failure.reason !== 'RuntimeUnavailable') answers += 1;
       if (event.type === 'runtime-failed') return finish(event.op, { ok: false, failure: event.failure });
       const { type: _type, op, ...result } = event;
       finish(op, { ok: true, ...result });

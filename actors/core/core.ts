@@ -21,6 +21,8 @@ import type { Release } from '../../cluster/release.ts';
 import type { Family } from '../../cluster/metrics.ts';
 import type { KubeletSettings } from './kubelet-settings.ts';
 
+export type StaleReads = 'admins' | 'none';
+
 export interface PeerConfig {
   readonly name: NodeName;
   /** The address that this node's pods and clients know it by. */
@@ -41,6 +43,8 @@ export interface PeerConfig {
   readonly peers?: readonly string[];
   /** Why this host can't serve pods right now, or null. It makes the node NotReady. */
   readonly hostProblem?: () => string | null;
+  /** Who gets stale answers while this peer has lost the log. Default: administrators and the dashboard. */
+  readonly staleReads?: StaleReads | undefined;
   /** Objects that the founding peer puts into the new cluster's state: its CA, the first token keys. */
   readonly founding: readonly FoundingObject[];
   /** What `kubectl explain` says in words. */

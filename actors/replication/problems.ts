@@ -2,6 +2,7 @@
 
 import { domainLabels } from '../../cluster/log/domains.ts';
 import { quorum } from '../../cluster/log/voters.ts';
+import { checksIn, fixes } from '../../cluster/objects/node-checks.ts';
 import type { DuplicateMember } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
@@ -36,6 +37,12 @@ function ofMember(state: State, member: MemberStatus, livenessOf: LivenessOf): P
   if (liveness !== 'alive') {
     const message = `${name} is unreachable. Start its peer, or run \`shoal leave ${name}\` if it is gone for good.`;
     return { reason: 'Unreachable', message };
+  }
+  const failed = checksIn(beat?.reason ?? '');
+  if (failed.length > 0) {
+    // A peer with a failing disk soon loses the log too, which needs no fix of its own.
+    const causes = failed.includes('disk') ? failed.filter((check) => check !== 'log') : failed;
+    return { reason: 'NotReady', message: `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}` };
   }
   if (member.voter && !member.keepsUp) {
     const message = `${name} is not known to be up to date, so it is not counted. `

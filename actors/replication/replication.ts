@@ -5,6 +5,7 @@ import { unreachable } from '../../cluster/assert.ts';
 import { index, term } from '../../cluster/ids.ts';
 import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
+import { healthLimits } from '../../cluster/limits/health.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import type { DiskRecovery } from '../../cluster/ports.ts';
 import type { FeedBatch } from '../../cluster/protocol/gossip.ts';
@@ -20,6 +21,8 @@ import type { Commands } from './commands.ts';
 import { committedFact, createConsensus, joinedFact } from './consensus.ts';
 import type { Consensus, RoleView } from './consensus.ts';
 import { createLagTracker } from './lag.ts';
+import { createProgress } from './progress.ts';
+import type { Progress } from './progress.ts';
 import { createReads } from './reads.ts';
 import type { Reads } from './reads.ts';
 import { createRetiring } from './retiring.ts';
@@ -38,6 +41,7 @@ export interface Replication {
   readonly gossip: Pick<Spread, 'liveness' | 'live' | 'heldBy' | 'ask' | 'beatNow'>;
   readonly commands: Pick<Commands, 'submit'>;
   readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;
+  readonly progress: Pick<Progress, 'tick' | 'isLost' | 'finding'>;
   readonly timeline: Pick<Timeline, 'entries' | 'caughtUp'>;
   start(): void;
   /** The cluster admitted this peer at or before this entry. */
@@ -56,8 +60,9 @@ export interface Replication {
   term(): Term;
   /** Whether the state holds everything that was committed until a moment ago. */
   isCurrent(): boolean;
-  /** How old the state may be; null if no leader was heard since this peer started. */
+  /** How old the state may be; null if it hasn't been current since this peer started. */
   ageMs(): number | null;
+  hasLeader(): boolean;
   unreachableVoters(): string[];
   status(phase: string): PeerStatus;
 }
@@ -85,6 +90,8 @@ export interface ReplicationHooks {
   leading(term: Term | null): void;
   liveness(peer: PeerId): void;
   heartbeat(peer: PeerId): void;
+  /** This peer lost the log, or regained it. */
+  progress?(): void;
   /** What this peer's heartbeat says about its node. */
   readonly node: SpreadHooks['self'];
   failed(message: string): void;
@@ -154,6 +161,20 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       else send(leader, { kind: 'read', id });
     },
   });
+  const progress = createProgress(core, reads, { intervalMs: probeIntervalMs, cause, changed: () => hooks.progress?.() });
+
+  function probeIntervalMs(): number {
+    if (view.role !== 'learner') return healthLimits.logProbeMs;
+    if (silenceMs() >= healthLimits.leaderSilentMs) return 0;
+    return Math.max(healthLimits.logProbeMs, consensus.describe().members.length * healthLimits.logProbeMsPerMember);
+  }
+
+  function cause(): string {
+    const leader = consensus.describe().members.find(({ id }) => id === target);
+    if (leader !== undefined) return `it can't confirm its state with the leader, ${leader.name}`;
+    const voters = unreachableNames().join(', ');
+    return voters === '' ? 'it hears no leader' : `it hears no leader and can't reach the voters ${voters}`;
+  }
 
   function roleChanged(next: RoleView): void {
     const leaderChanged = next.leader !== view.leader || next.term !== view.term;
@@ -190,6 +211,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     timeline.leader(leader, view.term);
     commands.leaderChanged(leader);
     reads.leaderChanged(leader);
+    if (leader !== null) progress.leaderFound();
   }
 
   function confirmed(): void {
@@ -201,8 +223,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     if (peer === view.leader) confirmed();
   }
 
-  function ageMs(): number | null {
-    return leaderHeardMs === null ? null : core.now() - leaderHeardMs;
+  function silenceMs(): number {
+    return leaderHeardMs === null ? Infinity : core.now() - leaderHeardMs;
   }
 
   function unreachableNames(): string[] {
@@ -234,7 +256,10 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   return {
-    log: consensus, gossip: spread, commands, reads, timeline, heardFrom, confirmed, ageMs,
+    log: consensus, gossip: spread, commands, progress, timeline, heardFrom, confirmed,
+    reads: { ...reads, read: progress.read },
+    ageMs: progress.ageMs,
+    hasLeader: () => target !== null,
     start() {
       // The log must know when this peer joined before it reports any configuration.
       consensus.joined(recovery.facts[joinedFact]);
@@ -256,6 +281,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     feed(batch) {
       heardFrom(batch.from);
       spread.feed(batch);
+      if (batch.term >= view.term && core.state.revision >= batch.first - 1) progress.current();
     },
     disconnected(peer) {
       lag.disconnected(peer);
@@ -263,7 +289,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     },
     retire: retiring.begin,
     term: () => view.term,
-    isCurrent: () => (view.ready ? consensus.describe().lease : (ageMs() ?? Infinity) <= limits.leaderHeardMsMax),
+    isCurrent: () => (view.ready ? consensus.describe().lease
+      : silenceMs() <= limits.leaderHeardMsMax && !progress.isInDoubt()),
     unreachableVoters: unreachableNames,
     status(phase) {
       const failing = new Set([...consensus.rolledBack(), ...consensus.silent()]);

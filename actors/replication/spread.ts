@@ -3,7 +3,7 @@
 //
 // What always holds: nothing here decides anything; what is learned goes to the log, which takes it only
 // where it fits; the feed is published only while somebody needs it, which is while there are learners, or
-// members that were just taken out.
+// members that were just taken out, or voters that the leader's appends no longer keep up to date.
 
 import { unreachable } from '../../cluster/assert.ts';
 import { index } from '../../cluster/ids.ts';
@@ -18,6 +18,9 @@ import type {
   RepairEvent, RepairMessage, RepairView,
 } from '../../cluster/protocol/gossip.ts';
 import { limits } from '../../cluster/limits.ts';
+import { healthLimits } from '../../cluster/limits/health.ts';
+import { checksIn } from '../../cluster/objects/node-checks.ts';
+import type { NodeCheck } from '../../cluster/objects/node-checks.ts';
 import type { Entry, LogEvent, LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
 import { encodeFeed } from '../../cluster/wire.ts';
@@ -67,12 +70,21 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   let publishing = false, beatDueMs = 0;
   /** What the leader was told of this peer directly, and which leader. */
   let toldLeader = '';
+  let unstoredBytes = 0;
 
   const appliedOf = (peer: PeerId): Index =>
     peer === core.self ? index(core.state.revision) : beatOf(membership, peer)?.applied ?? index(0);
 
   /** What is learned may be applied at once, which comes back here: so not in the middle of a step. */
-  const learn = (event: LogEvent): void => core.defer(() => consensus.feed(event));
+  function learn(event: LogEvent): void {
+    unstoredBytes = fails(core.self, 'disk') ? unstoredBytes + bytesIn(event) : 0;
+    if (bytesIn(event) === 0 || unstoredBytes <= healthLimits.unstoredBytesMax) core.defer(() => consensus.feed(event));
+  }
+
+  const fails = (peer: PeerId, check: NodeCheck): boolean => checksIn(beatOf(membership, peer)?.reason ?? '').includes(check);
+
+  /** Such a voter follows the log as a learner does, so that it doesn't route traffic by an old state. */
+  const isStranded = (peer: PeerId): boolean => fails(peer, 'disk') || fails(peer, 'log');
 
   // ── liveness and beats ─────────────────────────────────────────────────────────────────────────────────
 
@@ -96,6 +108,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
         const { peer, addresses, applied } = effect.beat;
         if (effect.news) hooks.addresses(peer, addresses);
         hooks.beat(peer, effect.first);
+        reviewPublishing();
         // Beats are what a large cluster hears most of: one that is not ahead leaves nothing to be mended.
         return applied > core.state.revision ? look() : undefined;
       }
@@ -150,7 +163,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
 
   function reviewPublishing(): void {
     const wanted = view !== null && view.role === 'leader' && view.ready
-      && (hooks.departing() || members.some(({ voter }) => !voter));
+      && (hooks.departing() || members.some(({ id, voter }) => !voter || isStranded(id)));
     if (wanted === publishing) return;
     publishing = wanted;
     if (!wanted || view === null) return publish({ type: 'stop' });
@@ -179,7 +192,8 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
     return {
       applied: index(core.state.revision), termAt,
       // A voter that knows a leader is looked after by it; by its role, for its membership may be an old one.
-      active: view === null || view.role === 'learner' || (view.role !== 'leader' && view.leader === null),
+      active: view === null || view.role === 'learner'
+        || (view.role !== 'leader' && (view.leader === null || isStranded(core.self))),
       term: view?.term ?? core.state.term, leader: view?.leader ?? null, appliedOf,
       furthest: membership.furthest,
       live: () => liveMembers(membership),
@@ -240,4 +254,9 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
     beatNow: () => beat(true),
     ask: (peer) => gossip({ type: 'ask', peer }),
   };
+}
+
+function bytesIn(event: LogEvent): number {
+  if (event.type === 'learned-snapshot') return event.data.length;
+  return event.type === 'learned' ? event.entries.reduce((sum, { data }) => sum + data.length, 0) : 0;
 }

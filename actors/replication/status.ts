@@ -9,6 +9,7 @@ import { failuresSurvived, isQuorate } from '../../cluster/log/voters.ts';
 import type { Core } from '../core/core.ts';
 import { problemsOf } from './problems.ts';
 import type { Problem } from './problems.ts';
+import { checksIn } from '../../cluster/objects/node-checks.ts';
 import { releaseOfNode } from '../../cluster/objects/node-release.ts';
 import { nodeOf } from './member-nodes.ts';
 import { upgradeStatus } from './upgrade-status.ts';
@@ -69,7 +70,8 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     return {
       id: member.id, name: member.name, voter: member.voter, leader: member.id === log.leader,
       liveness: member.id === core.self ? 'alive' : status,
-      keepsUp: status === 'alive' && keepsUp(member.id),
+      keepsUp: status === 'alive' && keepsUp(member.id)
+        && !checksIn(beat?.reason ?? '').some((check) => check === 'disk' || check === 'log'),
       applied: member.id === core.self ? core.state.revision : beat?.applied ?? null,
       addresses: beat?.addresses ?? member.addresses,
       version: release?.version, maxLevel: release?.maxLevel,

@@ -1,6 +1,7 @@
 // The serving subsystem: API requests, watches, and the log, exec and proxy streams that clients open.
 
 import type { PeerId } from '../../cluster/ids.ts';
+import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import type { PathAgent } from '../agents/paths/agent.ts';
@@ -45,6 +46,8 @@ export interface ApiServer {
   applied(applied: readonly Applied[]): void;
   /** A snapshot replaced the state. */
   replaced(): void;
+  /** The state no longer follows the log. */
+  logLost(): void;
   disconnected(peer: PeerId): void;
   status(): PeerStatus;
 }
@@ -58,6 +61,7 @@ export interface ApiServerDependencies {
   readonly runtimeMetrics: MetricsSources['runtime'];
   leaderFigures(): LeaderFigures | null;
   phase(): string;
+  findings?(): readonly Finding[];
 }
 
 export function createApiServer(core: Core, dependencies: ApiServerDependencies): ApiServer {
@@ -101,12 +105,15 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
       runtime: () => [...dependencies.runtimeMetrics(), ...dependencies.paths?.families() ?? []],
       workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
     }),
+    hasLostLog: replication.progress.isLost,
+    findings: () => dependencies.findings?.() ?? [],
     beatAtMs: membership.heartbeatAtMs,
     isCurrent: () => phase() === 'running' && replication.isCurrent(),
     isolation: () => ({
       // Hearing the leader says nothing about the age of a state that has never caught up.
       sinceMs: phase() === 'running' ? replication.ageMs() : null,
       unreachable: replication.unreachableVoters(),
+      hasLeader: replication.hasLeader(),
     }),
   });
 
@@ -125,6 +132,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
       if (watches.count() > 0) watches.applied(applied.flatMap(({ changes }) => changes));
     },
     replaced: watches.expireAll,
+    logLost: watches.dismissAll,
     disconnected(peer) {
       flows.disconnected(peer);
       usages.disconnected(peer);

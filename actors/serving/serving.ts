@@ -3,7 +3,7 @@
 //
 // What always holds: every request gets exactly one answer or one stream; a token that stands for nobody gets
 // nowhere, and is looked at again whenever the state has moved on; a write without a reachable quorum
-// is refused, a read without one is answered from local state and says so.
+// is refused, and so is a read, unless it names a resourceVersion or `stale-reads.ts` allows it.
 
 import { index, peerId } from '../../cluster/ids.ts';
 import type { PeerId, RequestId } from '../../cluster/ids.ts';
@@ -20,6 +20,7 @@ import { deadlineExceeded, failure, isProblem, problem, problemResponse } from '
 import type {
   ApiContext, ApiRequest, ApiResponse, ApiResult, PendingCommand, UserInfo,
 } from '../../cluster/protocol/request.ts';
+import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import type { Op, Outcome } from '../../cluster/state/types.ts';
 import type { SubmitOutcome } from '../services.ts';
@@ -29,6 +30,7 @@ import type { Callouts, Thinking } from '../core/callouts.ts';
 import type { Commands } from '../replication/commands.ts';
 import { uuid } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
+import { dashboardPrefix } from './dashboard/routes.ts';
 import { createFairness, headersOf, place } from './fairness.ts';
 import type { Flows } from './flows.ts';
 import { createForwarding } from './forwarding.ts';
@@ -37,6 +39,8 @@ import type { LogStreams } from './streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
 import type { RequestFigures } from './requests.ts';
 import { createSlicing } from './slicing.ts';
+import { allowsStaleReads, mayReadStale, staleWarning, withWarning } from './stale-reads.ts';
+import type { Isolation } from './stale-reads.ts';
 import type { Usages } from './usage.ts';
 import type { Watches } from './watches.ts';
 import { createContention } from './contention.ts';
@@ -72,7 +76,9 @@ export interface ServingParts {
   /** When a member's last beat was heard of, on the monotonic clock. */
   readonly beatAtMs: (peer: PeerId) => number | null;
   /** For the Warning of a stale answer and the 503 of a refused write. */
-  readonly isolation: () => { readonly sinceMs: number | null; readonly unreachable: readonly string[] };
+  readonly isolation: () => Isolation;
+  readonly hasLostLog?: () => boolean;
+  readonly findings?: () => readonly Finding[];
 }
 
 /** Of a request that is served: whose flow it is in, and the headers that say so. */
@@ -138,9 +144,14 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         if (incoming.method !== 'POST' || parts.isCurrent()) return evaluate(incoming, 'fresh');
         return parts.reads.read((result) => evaluate(incoming, result));
       }
-      case 'linearizable': return parts.reads.read((result) => evaluate(incoming, result));
+      case 'linearizable': return parts.reads.read((result) => {
+        const isRefused = result === 'stale' && !isWrite(incoming) && !mayReadStale(core, incoming);
+        if (isRefused) respond(incoming.id, notCurrent());
+        else evaluate(incoming, result);
+      });
       case 'at-least': return parts.reads.waitFor(index(need.revision), (result) => {
-        if (result === 'fresh') evaluate(incoming, parts.reads.alone() ? 'stale' : 'fresh');
+        if (result === 'fresh') evaluate(incoming, isCutOff() ? 'stale' : 'fresh');
+        else if (isCutOff()) respond(incoming.id, notCurrent());
         else respond(incoming.id, tooLarge(need.revision, core.state.revision));
       });
       default: return unreachable(need);
@@ -152,14 +163,22 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     const acting = impersonated(incoming, core.state);
     if (isProblem(acting)) return respond(incoming.id, problemResponse(acting));
     const asked = acting === null ? incoming : { ...incoming, user: acting };
+    if (incoming.path.startsWith(dashboardPrefix)) return dashboard(asked);
     if (!parts.own(asked, (response) => respond(incoming.id, response))) evaluate(incoming, 'fresh');
+  }
+
+  /** The dashboard doesn't wait for the leader, unless stale reads are turned off. */
+  function dashboard(asked: ApiRequest): void {
+    const serve = (): void => void parts.own(asked, (response) =>
+      respond(asked.id, isCutOff() ? withWarning(response, staleness()) : response));
+    if (allowsStaleReads(core)) serve();
+    else parts.reads.read((result) => (result === 'fresh' ? serve() : respond(asked.id, notCurrent())));
   }
 
   function evaluate(incoming: ApiRequest, read: ReadResult, thinking = think(incoming.id)): void {
     if (!live.has(incoming.id)) return;
     // A write is judged by the newest state or not at all.
-    const writes = incoming.method !== 'GET' && incoming.method !== 'HEAD' && !opensStreams(incoming);
-    if (read === 'stale' && writes) {
+    if (read === 'stale' && isWrite(incoming)) {
       return respond(incoming.id, unavailableResponse('there is no leader to take this write'));
     }
     if (read === 'stale' && core.state.revision === 0) {
@@ -173,7 +192,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     auditing.noted(incoming.id, result.audit);
     switch (result.type) {
       case 'response': return respond(incoming.id,
-        read === 'stale' ? withWarning(result.response) : result.response);
+        read === 'stale' ? withWarning(result.response, staleness()) : result.response);
       case 'command': return propose(incoming, result.ops, result.pending, thinking);
       case 'calls':
         return parts.callouts.ask(thinking, result.calls, (done) => {
@@ -181,6 +200,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
           else respond(incoming.id, failure(504, 'Timeout', deadlineExceeded));
         });
       case 'watch':
+        // Nothing would arrive on it, and its client would take that for a quiet cluster.
+        if (isCutOff() && !mayReadStale(core, asked)) return respond(incoming.id, notCurrent());
         streams(incoming.id);
         if (!parts.watches.open(incoming.id, result.watch, {
           ...live.get(incoming.id)?.headers, ...read === 'stale' ? { warning: staleness() } : {},
@@ -245,31 +266,20 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     });
   }
 
+  const notCurrent = (): ApiResponse =>
+    unavailableResponse('this peer can\'t confirm that its state is current; try another peer');
+
   function unavailableResponse(message: string): ApiResponse {
     const { unreachable: voters } = parts.isolation();
     const who = voters.length === 0 ? '' : `; cannot reach voters ${voters.join(', ')}`;
     const text = `${message}${message.includes('voters') ? '' : who}`;
     // Within an election's time it is worth trying again. Told so, clients do it for long without a word.
-    return parts.reads.alone() ? problemResponse(problem(503, 'ServiceUnavailable', text, {}))
+    return isCutOff() ? problemResponse(problem(503, 'ServiceUnavailable', text, {}))
       : failure(503, 'ServiceUnavailable', text);
   }
 
-  /** How old an answer of this peer may be. */
-  function staleness(): string {
-    const { sinceMs, unreachable: voters } = parts.isolation();
-    const text = `this peer has no quorum (unreachable voters: ${voters.join(', ') || 'none known'}); `
-      + (sinceMs === null ? `the answer is older than this peer's start, ${seconds(core.now())} ago`
-        : `the answer is ${seconds(sinceMs)} old`);
-    return `299 - "${text}"`;
-  }
-
-  function withWarning(response: ApiResponse): ApiResponse {
-    const { warning } = response.headers, stale = staleness();
-    return {
-      ...response,
-      headers: { ...response.headers, warning: warning === undefined ? stale : `${stale}, ${warning}` },
-    };
-  }
+  const staleness = (): string => staleWarning(parts.isolation(), core.now());
+  const isCutOff = (): boolean => parts.reads.alone() || parts.hasLostLog?.() === true;
 
   /** What may go on for long takes no seat any more. */
   function streams(id: RequestId): void {
@@ -288,6 +298,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     } else if (!answering.add(id, placed.flow)) return respond(id, tooMany());
     auditing.completed(id, response);
     figures.completed(id, response.status);
+    // A client that keeps its connection would keep asking this peer.
+    if (response.status === 503 && isCutOff()) core.ports.clients.dismiss?.(id);
     core.ports.clients.respond(id, { ...response, headers: { ...response.headers, ...placed.headers } });
   }
 
@@ -313,7 +325,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       uid: () => uuid(core.random),
       suffix: () => Array.from({ length: 5 },
         () => suffixAlphabet[core.random.below(suffixAlphabet.length)]).join(''),
-      peer: { ready, notReadyReason: reason, serverAddress: `${core.config.hostIP}:${core.config.apiPort}` },
+      peer: {
+        ready, notReadyReason: reason, findings: parts.findings?.() ?? [],
+        serverAddress: `${core.config.hostIP}:${core.config.apiPort}`,
+      },
     };
   }
 
@@ -352,7 +367,8 @@ const unauthorizedResponse = (): ApiResponse => problemResponse(unauthorized());
 
 const keptChanging = failure(409, 'Conflict', 'the object kept changing; please try again');
 
-const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`;
+const isWrite = (request: ApiRequest): boolean =>
+  request.method !== 'GET' && request.method !== 'HEAD' && !opensStreams(request);
 
 /** Kubernetes' alphabet for generated names: no vowels, no look-alikes. */
 const suffixAlphabet = 'bcdfghjklmnpqrstvwxz2456789';

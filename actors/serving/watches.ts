@@ -36,6 +36,8 @@ export interface Watches {
   applied(changes: readonly Change[]): void;
   /** The state was replaced: nobody can tell which changes were skipped. */
   expireAll(): void;
+  /** Ends all watches and their connections, so that the clients resume through another peer. */
+  dismissAll(): void;
   count(): number;
 }
 
@@ -167,6 +169,12 @@ export function createWatches(core: Core, { ended, callouts, think }: WatchHooks
     open: start, close: forget, applied,
     expireAll() {
       for (const { id, watch } of [...open.values()]) finish(id, expiredLine(watch.from, core.state));
+    },
+    dismissAll() {
+      for (const id of [...open.keys()]) {
+        core.ports.clients.dismiss?.(id);
+        finish(id);
+      }
     },
     count: () => open.size,
   };

@@ -46,12 +46,17 @@ import { kubeletPortPage } from './verbs/kubelet-pages.ts';
 
 /**
  * How fresh the state must be for this request. Reads are linearizable unless the client settles for less
- * (`resourceVersion=0`, or a watch that is no list), and so are writes that depend on what is there; a create
+ * with a `resourceVersion`, and so are writes that depend on what is there; a create
  * depends on nothing, for `apply` decides.
  */
 export function freshness(request: ApiRequest, state: State): Freshness {
-  if (aggregatedAt(request.path, state) !== null) return { type: 'local' };
-  const found = route(request.path, registryOf(state)), query = parseQuery(request.query);
+  const query = parseQuery(request.query);
+  if (aggregatedAt(request.path, state) !== null) {
+    const settles = isRead(request) && !isProblem(query) && (query.get('resourceVersion') ?? '') !== '';
+    return { type: settles ? 'local' : 'linearizable' };
+  }
+  const found = route(request.path, registryOf(state));
+  if (!isProblem(found) && found.type === 'review') return { type: 'linearizable' };
   // Another peer may have heard of a kind that this one is still to learn of.
   if (isProblem(found) && request.path.startsWith('/apis/')) return { type: 'linearizable' };
   if (isProblem(found) || found.type !== 'resource' || isProblem(query)) return { type: 'local' };
@@ -59,9 +64,9 @@ export function freshness(request: ApiRequest, state: State): Freshness {
   if (creates) return { type: 'local' };
   if (!isRead(request) || found.subresource === 'proxy') return { type: 'linearizable' };
   const token = query.get('continue') ?? '', wanted = query.get('resourceVersion') ?? '';
-  // A list that is told as a watch is a list: informers that have lost the past begin with it.
-  const lists = !isWatch(query) || flag(query, 'sendInitialEvents');
-  if (wanted === '' && token === '' && lists) return { type: 'linearizable' };
+  // Subresources other than these ignore a resourceVersion, so it can't stand for the client's consent.
+  const isVersioned = ['', 'status', 'scale'].includes(found.subresource);
+  if ((wanted === '' && token === '') || !isVersioned) return { type: 'linearizable' };
   const known = token === '' ? Number(wanted) : pinnedRevision(token) ?? 0;
   // Whatever revision will do, but some state there must be: nothing is not the cluster's state at any time,
   // and what is told as of revision 0 can't be watched from.

@@ -26,6 +26,8 @@ export interface ClientsPort {
   upgrade(id: RequestId, streams: StreamsRequest): void;
   /** Instead of any other answer: connects the client to a backend. `request-closed` follows, with the status. */
   forward?(id: RequestId, request: ForwardRequest): void;
+  /** Closes this request's connection once its requests are answered, so that the client connects anew. */
+  dismiss?(id: RequestId): void;
   /** Ends a stream that is not whole, so that its client can tell. */
   breakOff(id: RequestId): void;
   flowOutput(id: RequestId, flow: number, channel: FlowChannel, data: Uint8Array): void;

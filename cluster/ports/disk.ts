@@ -18,6 +18,8 @@ export interface DiskPort {
   saveSnapshot(meta: SnapshotMeta, chunks: Iterable<Uint8Array>, keepFrom: Index): void;
   /** Small facts (incarnation, cluster id), the last of a name counts; completion: `fact-saved`, in order. */
   saveFact(name: string, value: string): void;
+  /** Tests the disk with a synced write that stores nothing; completion: `disk-probed`, in order. */
+  probe?(): void;
 }
 
 export interface DiskWrite {
@@ -36,7 +38,10 @@ export interface DiskRecovery {
   readonly facts: Readonly<Record<string, string>>;
 }
 
-export type DiskEvent = LogDiskEvent | { readonly type: 'fact-saved'; readonly name: string };
+export type DiskEvent =
+  | LogDiskEvent
+  | { readonly type: 'fact-saved'; readonly name: string }
+  | { readonly type: 'disk-probed'; readonly error: string | null };
 
 export type LogDiskEvent =
   | { readonly type: 'persisted'; readonly token: number }

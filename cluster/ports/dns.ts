@@ -9,6 +9,8 @@ export interface DnsPort {
   address(): string | null;
   answer(id: number, answer: DnsAnswer): void;
   hostFiles(): HostFiles;
+  /** Why the open server doesn't get queries, or null. Upstream servers don't count. */
+  problem?(): string | null;
 }
 
 export interface DnsEvent {

@@ -4,6 +4,7 @@
 // `render` turns into the answer, or names a stream (watch, logs, exec) that the peer then drives.
 // What always holds: the API never changes the state itself, and never looks at anything but its inputs.
 
+import type { Finding } from '../objects/node-checks.ts';
 import type { NodeName, ObjectKey, RequestId, Revision } from '../ids.ts';
 import type { Change, Op, Outcome } from '../objects/commands.ts';
 import type { UsageFound, UsageWanted } from '../usage.ts';
@@ -103,7 +104,11 @@ export interface ApiContext {
   /** When a member's last beat was heard of here, by this peer's wall clock; null: not since it started. */
   readonly beatOf?: (peer: string) => number | null;
   /** Facts of this peer for /version, /readyz and the Warning of a stale read. */
-  readonly peer: { readonly ready: boolean; readonly notReadyReason: string; readonly serverAddress: string };
+  readonly peer: {
+    readonly ready: boolean; readonly notReadyReason: string; readonly serverAddress: string;
+    /** The self-checks of its node that fail. */
+    readonly findings?: readonly Finding[];
+  };
 }
 
 /**
@@ -111,7 +116,7 @@ export interface ApiContext {
  * which kinds this peer knows of.
  */
 export type Freshness =
-  /** Anything local will do (watch, resourceVersion=0, discovery, health). */
+  /** Anything local will do (creates, discovery, health). */
   | { readonly type: 'local' }
   /** The peer must first learn a read index from the leader and apply up to it. */
   | { readonly type: 'linearizable' }

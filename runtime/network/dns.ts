@@ -10,6 +10,8 @@ import type { HostEvent } from '../../cluster/ports/host.ts';
 import { createForwarder } from './dns/forwarder.ts';
 import { startListening } from './dns/listener.ts';
 import { respond } from './dns/responder.ts';
+import { startSelfCheck } from './dns/self-check.ts';
+import type { DnsSelfCheck } from './dns/self-check.ts';
 
 export interface DnsOptions {
   readonly deliver: (event: HostEvent<'dns'>) => void;
@@ -30,8 +32,10 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
   let lastId = 0;
   let host: string | null = null, isOpen = false;
   let sockets = new AbortController();
+  let selfCheck: DnsSelfCheck | null = null;
 
   function askPeer(question: DnsQuestion): Promise<DnsAnswer> {
+    selfCheck?.asked(question.name);
     if (pending.size >= dnsLimits.pendingMax) return Promise.resolve({ code: 'SERVFAIL', records: [] });
     return new Promise((resolve) => {
       lastId += 1;
@@ -47,8 +51,10 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
 
   function rebind(): void {
     sockets.abort();
+    selfCheck = null;
     if (!isOpen || host === null) return;
     sockets = new AbortController();
+    selfCheck = startSelfCheck(host, port, sockets.signal);
     startListening({
       host, port, log, signal: sockets.signal, respond: (message, transport) => respond(message, transport, sources),
     });
@@ -57,6 +63,7 @@ export function createDns({ deliver, log, port = 53, hostFiles = hostFilesReader
   return {
     hostFiles,
     address: () => host,
+    problem: () => selfCheck?.problem() ?? null,
     answer(id, answer) {
       pending.get(id)?.(answer);
       pending.delete(id);

@@ -15,6 +15,7 @@ import type { SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskPort, DiskRecovery, DiskWrite } from '../../cluster/ports.ts';
 import { syncDirectory } from './disk/files.ts';
 import { lockDirectory } from './disk/lock.ts';
+import { probeDirectory } from './disk/probe.ts';
 import { frameRoom, recordBytes } from './disk/records.ts';
 import type { DiskRecord } from './disk/records.ts';
 import { recoverFolder } from './disk/recover.ts';
@@ -173,6 +174,9 @@ function createQueue(
       saveSnapshot(meta, chunks, keepFrom) {
         assert(!closed, 'a snapshot for a closed disk');
         saving = saving.then(() => save(meta, chunks, keepFrom)).catch(fail);
+      },
+      probe() {
+        enqueue([{ kind: 'step', run: async () => tell({ type: 'disk-probed', error: await probeDirectory(folder) }) }]);
       },
       saveFact(name, value) {
         assert(name.length + value.length <= limits.factBytesMax, `fact ${name} is too long`);

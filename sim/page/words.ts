@@ -24,7 +24,7 @@ export function wordsOfEvent(event: PeerEvent): Words {
     }
     case 'feed': return { ...wordsOfFrame('feed', event.frame), text };
     case 'dialled': case 'disconnected': return { group: 'link', kind: event.type, text };
-    case 'persisted': case 'snapshot-saved': case 'fact-saved': case 'disk-failed':
+    case 'persisted': case 'snapshot-saved': case 'fact-saved': case 'disk-failed': case 'disk-probed':
       return { group: 'disk', kind: event.type, text };
     case 'timer': return { group: 'timer', kind: 'timer', text };
     case 'request': case 'request-closed': case 'request-drained':

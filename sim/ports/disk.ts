@@ -200,6 +200,9 @@ export function createDisk(
       saveSnapshot(meta, chunks, keepFrom) {
         then(() => enqueueSnapshot(meta, wholeOf([...chunks]), keepFrom));
       },
+      probe() {
+        then(() => pending.push({ kind: 'done', event: { type: 'disk-probed', error: null } }));
+      },
       saveFact(name, value) {
         then(() => {
           change(() => { facts.set(name, value); });

@@ -103,6 +103,7 @@ export function fused(ports: Ports, fuse: Fuse): Ports {
         if (fuse.passes('disk')) disk.saveSnapshot(meta, chunks, keepFrom);
       },
       saveFact(name, value) { if (fuse.passes('disk')) disk.saveFact(name, value); },
+      probe() { if (!fuse.blown) disk.probe?.(); },
     },
     network: {
       ...network,

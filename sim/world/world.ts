@@ -290,7 +290,7 @@ function sourceOf(event: PeerEvent): string {
     case 'message': case 'join-message': return `peer/${event.from}`;
     case 'disconnected': return `peer/${event.peer}`;
     case 'feed': case 'dialled': case 'timer': return event.type;
-    case 'persisted': case 'snapshot-saved': case 'fact-saved': case 'disk-failed': return 'disk';
+    case 'persisted': case 'snapshot-saved': case 'fact-saved': case 'disk-failed': case 'disk-probed': return 'disk';
     case 'request': case 'request-closed': case 'request-drained':
     case 'flow-opened': case 'flow-input': case 'flow-drained': case 'flow-closed': return 'clients';
     case 'runtime-done': case 'runtime-failed': case 'container-changed': case 'container-gone':
@@ -334,6 +334,7 @@ function keyOf(event: PeerEvent): number {
     case 'disconnected': return hashText(event.peer);
     case 'persisted': return event.token;
     case 'snapshot-saved': return event.index;
+    case 'disk-probed': return 0;
     case 'fact-saved': return hashText(event.name);
     case 'disk-failed': return hashText(event.message);
     case 'runtime-done': return hashText(event.value, hashText(event.op));

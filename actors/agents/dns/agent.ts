@@ -32,6 +32,10 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
     // A half-loaded state would deny that names exist. Until now the port is closed and pods use their standby.
     start: () => port.open(),
     stop: () => port.close(),
+    finding() {
+      const detail = port.problem?.() ?? null;
+      return detail === null ? null : { check: 'dns', detail };
+    },
     on: {
       dns({ id, question }) {
         const answer = lookup({ state: services.state(), isNodeDead }, question);

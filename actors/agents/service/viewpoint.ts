@@ -2,6 +2,7 @@
 
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
+import { checksIn } from '../../../cluster/objects/node-checks.ts';
 import { internalAddress, owningPeer, zoneLabel } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -31,6 +32,8 @@ export interface ViewpointTracker {
 export function trackViewpoint(services: PeerServices, paths?: Reachability): ViewpointTracker {
   const { name, id } = services.self;
   const downPeers = new Map<PeerId, Liveness>();
+  /** Peers that have lost the log, perhaps this one. Their pods work, but their API server refuses requests. */
+  const lostPeers = new Set<PeerId>();
   const ownZone = (): string | undefined =>
     get<Node>(services.state(), objectKey(resources.nodes, '', name))?.metadata.labels?.[zoneLabel];
   let zone: string | undefined;
@@ -38,11 +41,12 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
   function downNodes(): ReadonlyMap<string, Liveness> {
     const down = new Map<string, Liveness>();
     const unreachable = new Set(paths?.unreachable());
-    if (downPeers.size === 0 && unreachable.size === 0) return down;
+    if (downPeers.size === 0 && lostPeers.size === 0 && unreachable.size === 0) return down;
     for (const node of list<Node>(services.state(), resources.nodes)) {
       const peer = owningPeer(node);
       const status = unreachable.has(node.metadata.name) ? 'dead' : peer === null ? undefined : downPeers.get(peerId(peer));
       if (status !== undefined) down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
+      else if (peer !== null && lostPeers.has(peerId(peer))) down.set(internalAddress(node) ?? '', 'suspect');
     }
     return down;
   }
@@ -53,8 +57,10 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
       return { node: name, zone, down: downNodes() };
     },
     updateLiveness(peer) {
-      const { status, stranger } = services.liveness(peer);
-      if (status === 'alive' || stranger === true || peer === id) return downPeers.delete(peer);
+      const { status, stranger, beat } = services.liveness(peer);
+      const wasLost = lostPeers.delete(peer);
+      if (stranger !== true && checksIn(beat?.reason ?? '').includes('log')) lostPeers.add(peer);
+      if (status === 'alive' || stranger === true || peer === id) return downPeers.delete(peer) || wasLost !== lostPeers.has(peer);
       const changed = downPeers.get(peer) !== status;
       downPeers.set(peer, status);
       return changed;

@@ -32,7 +32,7 @@ export interface DashboardSources {
 
 type Respond = (response: ApiResponse) => void;
 
-const prefix = '/shoal/v1/dashboard/';
+export const dashboardPrefix = '/shoal/v1/dashboard/';
 /** The ids of a pod's actors start with KIND/NAMESPACE/NAME/. */
 const podActorKinds = ['pod', 'container', 'volumes', 'resize'];
 /** The actors of a node whose ids name no object. */
@@ -53,7 +53,7 @@ export function createDashboardRoutes(
     const unless = (refusal: Problem | null, serve: () => void): void =>
       (refusal === null ? serve() : respond(problemResponse(refusal)));
 
-    switch (path.slice(prefix.length)) {
+    switch (path.slice(dashboardPrefix.length)) {
       case 'overview':
         return respond(json(JSON.stringify(overview(user, namespace, revision))));
       case 'events':
@@ -126,7 +126,7 @@ export function createDashboardRoutes(
   }
 
   return (request, respond) => {
-    if (!request.path.startsWith(prefix)) return false;
+    if (!request.path.startsWith(dashboardPrefix)) return false;
     try {
       route(request, respond);
     } catch (error) {

@@ -242,9 +242,9 @@ const aggregatedReview = ({ name, group, version, kind, verbs, namespaced }: Ann
 
 // ── health ───────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Which checks each page makes. All but `quorum` hold as long as this answers at all. */
+/** Which checks each page makes. `ping` and `log` hold as long as this answers at all. */
 const checks = {
-  healthz: ['ping', 'log'], livez: ['ping', 'log'], readyz: ['ping', 'log', 'quorum'],
+  healthz: ['ping', 'log'], livez: ['ping', 'log'], readyz: ['ping', 'log', 'quorum', 'disk', 'engine', 'network', 'dns'],
 } as const;
 
 function health(
@@ -255,11 +255,15 @@ function health(
   if (more.length > 0 || (single !== undefined && !all.includes(single))) return null;
   const excluded = query.get('exclude') ?? '';
   const run = (single === undefined ? all : [single]).filter((name) => name !== excluded);
-  const fails = (name: string): boolean => name === 'quorum' && !context.peer.ready;
+  const { ready, notReadyReason, findings = [] } = context.peer;
+  // The check of the replicated log is `quorum` here. Kubernetes' `log` is about logging.
+  const reasons = new Map<string, string>(findings.map(({ check, detail }) => [check === 'log' ? 'quorum' : check, detail]));
+  if (!ready) reasons.set('quorum', notReadyReason);
+  const fails = (name: string): boolean => reasons.has(name);
   const ok = !run.some(fails);
   if (ok && !query.has('verbose')) return plainText(200, 'ok');
-  const reason = context.peer.notReadyReason.slice(0, limits.healthReasonCharsMax);
-  const lines = run.map((name) => fails(name) ? `[-]${name} failed: ${reason}` : `[+]${name} ok`);
+  const reason = (name: string): string => reasons.get(name)?.slice(0, limits.healthReasonCharsMax) ?? '';
+  const lines = run.map((name) => fails(name) ? `[-]${name} failed: ${reason(name)}` : `[+]${name} ok`);
   return plainText(ok ? 200 : 500, `${[...lines, `${page} check ${ok ? 'passed' : 'failed'}`].join('\n')}\n`);
 }
 

@@ -159,6 +159,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       if (streams.end(id, flow, end)) open.delete(id);
     },
     flowGrant: streams.grant, breakOff: destroy,
+    dismiss: (id) => open.get(id)?.lastOne(),
     respond(id, answer) {
       const exchange = open.get(id);
       if (exchange !== undefined && answers.respond(id, exchange, answer)) return;
