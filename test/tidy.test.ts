@@ -103,6 +103,24 @@ test('no engine imports another, and the folders that engines share import none'
   assert.equal(wrong, []);
 });
 
+test('commands leave engines, the network and storage to admin/', () => {
+  const wrong = sources.filter(({ path }) => path.startsWith('runtime/cli/')).flatMap(({ path, text }) =>
+    [...text.matchAll(/(?:^import (?!type )[^']*|\bimport\()'([^']+)'/gm)].map(([, to]) => to.startsWith('.') ? resolve(path, to) : to)
+      .filter((to) => /^(runtime\/(engines|network|storage)\/|dockerode$)/.test(to) && to !== 'runtime/engines/choice.ts')
+      .map((to) => `${path} imports ${to}`));
+  assert.equal(wrong, []);
+});
+
+test('files are deleted and replaced through host/ownership.ts and host/replace-file.ts', () => {
+  // These work inside folders that host/data-layout.ts gives to them, or on files that a flag of their own names.
+  const mayDelete = /^runtime\/(host|storage|engines|replication\/disk|admin\/backup|admin\/doctor\/disk|api\/audit)[/.]/;
+  const wrong = sources.filter(({ path }) => top(path) === 'runtime').flatMap(({ path, code, text }) => [
+    ...!mayDelete.test(path) && /(?<![.\w])(rm|rmdir|unlink|rename)(Sync)?\(/.test(code) ? [`${path} deletes files itself`] : [],
+    ...!path.includes('/process/flows') && /\brename(Sync)?\(`\$\{\w+\}\.(new|tmp)`/.test(text) ? [`${path} replaces a file itself`] : [],
+  ]);
+  assert.equal(wrong, []);
+});
+
 test('test/unit/ mirrors the folders of the sources', () => {
   const homeless = sources.map(({ path }) => path).filter((path) => path.startsWith('test/unit/'))
     .filter((path) => dirname(path) === 'test/unit' || !existsSync(dirname(path).slice('test/unit/'.length)));

@@ -15,9 +15,7 @@ import pc from 'picocolors';
 import { adminCertificate, readAuthority } from '../peer/authority.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
 import { nodeFlags } from '../host/node-flags.ts';
-import { probeEngineReach } from '../engines/containers.ts';
-import { probeDocker } from '../engines/docker.ts';
-import { relayNotice } from '../network/traffic.ts';
+import { refuseForeignDevFiles, resolveRuntime, trafficNotice } from '../admin/dev-host.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
@@ -78,6 +76,7 @@ export async function dev(flags: DevFlags): Promise<void> {
         + 'stop it first, or choose another --dir and --api-port');
     }
   }
+  refuseForeignDevFiles(dir, Array.from({ length: session.peers }, (_, at) => homeOf(session, at + 1)));
   mkdirSync(session.dir, { recursive: true, mode: 0o700 });
   const ending = stopOnSignal(session);
   try {
@@ -112,8 +111,7 @@ const wasMember = (home: string): boolean => (readSettings(home)?.membership ?? 
 
 async function run(session: Session): Promise<void> {
   const { dir, flags, peers, progress } = session;
-  const runtime = flags.runtime === 'auto' ? (await probeDocker() === null ? 'process' : 'docker')
-    : flags.runtime;
+  const runtime = await resolveRuntime(flags.runtime);
   const all = Array.from({ length: peers }, (_, at) => at + 1);
   const members = all.filter((n) => isMember(homeOf(session, n))), [first = 1] = members;
   if (members.length === 0 && all.some((n) => wasMember(homeOf(session, n)))) {
@@ -140,7 +138,7 @@ async function run(session: Session): Promise<void> {
   const redundancy = await awaitRedundancy(door.client);
   progress.done(`${peers} peer${peers === 1 ? '' : 's'} running`);
   console.log(redundancy);
-  const notice = relayNotice(await probeEngineReach({ runtime, engine: null }));
+  const notice = await trafficNotice(runtime);
   if (notice !== null) progress.note(notice);
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);
   const dashboard = await serveDashboard({ dir })

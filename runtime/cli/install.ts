@@ -3,14 +3,15 @@
 // The service always runs `shoal start`. A join token reaches it through the peer's settings file, which only root
 // can read and which drops the token once the peer is a member.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { conditionOf } from '../../cluster/objects/conditions.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { nodeFlags } from '../host/node-flags.ts';
+import { refuseForeignFiles } from '../host/ownership.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
@@ -19,6 +20,7 @@ import { examine } from './doctor.ts';
 import { awaitRedundancy } from './redundancy.ts';
 import { shutdownGrace } from './host-shutdown.ts';
 import { runningPeer } from '../admin/pid.ts';
+import { writeServiceFiles } from '../admin/service-files.ts';
 import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
 import { merged, prepareJoin } from './start.ts';
 import type { StartFlags } from './start.ts';
@@ -38,11 +40,11 @@ const readyPollMs = 1_000;
 export async function install(member: string | undefined, given: InstallFlags, config: string): Promise<void> {
   const dir = resolve(given.dir), flags = { ...given, dir };
   await refuseOtherPeer(dir);
-  refuseForeignFiles(dir);
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);
   const settings = await merged(flags, through), grace = shutdownGrace(settings);
+  refuseForeignFiles(dir, settings);
   const unit = unitText({
     command: [process.execPath, ...nodeFlags, ...process.argv.slice(1, 2)], dir,
     shutdownGraceMs: grace === null ? 0 : grace.ordinaryMs + grace.criticalMs,
@@ -54,11 +56,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
     if (existsSync(servicePaths.unit)) await systemctl('stop', serviceName);
     writeSettings(dir, await prepareJoin(through.address, { ...flags, token: through.token }));
   } else if (readSettings(dir) === null) writeSettings(dir, settings);
-  writeAtomically(servicePaths.config, config, 0o600);
-  if (environment !== '' && !existsSync(servicePaths.environment)) {
-    writeAtomically(servicePaths.environment, environment, 0o600);
-  }
-  writeAtomically(servicePaths.unit, unit, 0o644);
+  writeServiceFiles({ config, environment, unit });
   console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
   await startService(dir, settings.name);
   console.log(`${settings.name} is Ready, and starts at boot.`);
@@ -74,15 +72,6 @@ async function refuseOtherPeer(dir: string): Promise<void> {
   if (pid !== null && pid !== await servicePid()) {
     throw new Error(`the peer in ${dir} is running as process ${pid}; stop it first (its pods keep running)`);
   }
-}
-
-/** Uninstalling deletes these names, so they must not belong to anyone else. */
-export function refuseForeignFiles(dir: string): void {
-  const has = (name: string): boolean => existsSync(join(dir, name));
-  if (has('identity.key') || readSettings(dir)?.membership !== undefined) return;
-  const taken = ['log', 'tls', 'runtime', 'pods', 'kubeconfig', 'pid', 'lock', 'settings.json'].find(has);
-  if (taken === undefined) return;
-  throw new Error(`${join(dir, taken)} belongs to no peer, and uninstalling would delete it; move it or choose another --dir`);
 }
 
 /** Null if the peer creates a cluster or has joined already. */
@@ -108,12 +97,6 @@ async function preflight(dir: string, settings: Settings, member: string | undef
   const problems = (await examine(dir, settings, member)).filter(({ status }) => status !== 'ok');
   if (problems.length > 0) console.log(formatFindings(problems));
   if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
-}
-
-function writeAtomically(path: string, text: string, mode: number): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.new`, text, { mode, flush: true });
-  renameSync(`${path}.new`, path);
 }
 
 async function startService(dir: string, name: string): Promise<void> {

@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export { deleteLocalVolume } from '../../../../../../runtime/storage/volumes/local.ts';
