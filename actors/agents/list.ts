@@ -2,6 +2,7 @@
 
 import type { AgentFactory } from './agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
+import { createClaimMeter } from './pod/volumes/claim-meter.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
 import { createServiceAgent } from './service/agent.ts';
@@ -11,4 +12,5 @@ export const agentFactories: readonly AgentFactory[] = [
   createPodNetworkAgent,
   createServiceAgent,
   createReclaimer,
+  createClaimMeter,
 ];

@@ -5,6 +5,8 @@ export interface KubeletSettings {
   readonly port?: number | undefined;
   /** The most processes and threads in one container. 0 means no limit. */
   readonly containerMaxPids?: number | undefined;
+  /** The most bytes in one pod's ConfigMap, Secret, downward API and projected volumes. 0 means no limit. */
+  readonly podVolumeFilesMax?: number | undefined;
   /** The directory of `Localhost` seccomp profiles. */
   readonly seccompRoot?: string;
   /** The host enforces AppArmor profiles. */

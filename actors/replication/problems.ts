@@ -5,12 +5,13 @@ import { quorum } from '../../cluster/log/voters.ts';
 import { checksIn, fixes } from '../../cluster/objects/node-checks.ts';
 import type { DuplicateMember } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
+import { claimProblems } from './claim-problems.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath';
+    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath';
   readonly message: string;
 }
 
@@ -22,6 +23,7 @@ export function problemsOf(
     ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
+    ...claimProblems(state),
     ...ofRuntimes(state, sorted),
   ];
 }

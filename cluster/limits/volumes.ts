@@ -7,7 +7,30 @@ export const volumeLimits = {
   mountTimeoutMs: 60_000,
   /** Time to unpack an image volume, which may hold a model of many gigabytes. Retries queue up behind it. */
   unpackTimeoutMs: 30 * 60_000,
-  /** Calls queued for one pod. Retries pile up behind a call that hangs in the kernel. */
+  /** A call that makes no progress for this long is reported as hung. A disk that is spinning up takes less. */
+  stallMs: 15_000,
+  /** How often a long call shows that it is advancing. */
+  progressIntervalMs: 1_000,
+  /** A call waits this long for the one that the peer is running, and then goes to a worker, which takes as long to start. */
+  turnWaitMs: 500,
+  /** Calls in one worker process, which has a thread for each. */
+  workerCallsMax: 64,
+  /** An idle worker exits after this long, to free its memory. */
+  workerIdleMs: 10_000,
+  /** Time to measure one claim. */
+  measureTimeoutMs: 100_000,
+  /** Claims are measured this often, unless measuring would then take more than this share of the time. */
+  claimCheckIntervalMs: 30_000,
+  claimCheckTimeShareMax: 0.05,
+  /** All ConfigMap, Secret, downward API and projected volumes of one pod, by default: 32 objects of the largest size. */
+  podFilesBytesMax: 32 * 2 ** 20,
+  /** Files in one projected volume, counted before duplicates are dropped. The peer holds the list in memory. */
+  projectedFilesMax: 100_000,
+  /** What a pod may always keep on a tmpfs of the host, such as /run. It fits a token and some certificates. */
+  sharedMemoryBytesMax: 128 * 1024,
+  /** Larger volumes must leave this share of that tmpfs free. */
+  sharedMemoryFreeShareMin: 0.5,
+  /** Calls queued for one pod. */
   queuedCallsMax: 1_024,
   /** Delay before a failed set-up or reclaim is retried. It doubles up to the maximum. */
   retryMsMin: 500,

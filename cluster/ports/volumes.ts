@@ -14,10 +14,12 @@ export interface VolumesPort {
 export type VolumeCall =
   | SetUpCall
   | SubPathCall
-  /** Writes a file such as /etc/hosts, in place so that containers that mount it see the change. Replies with `path`. */
-  | { readonly call: 'write-file'; readonly pod: string; readonly name: string; readonly text: string }
-  /** Replies with `bytes`: the space that each of these `empty` volumes takes up. */
+  | MountPointCall
+  | WriteFileCall
+  /** Replies with the `bytes` and `inodes` that each of these `empty` or `image` volumes, or `etcVolumeName`, takes up. */
   | { readonly call: 'measure'; readonly pod: string; readonly names: readonly string[] }
+  /** Replies with `bytes`, by handle. A claim that can't be measured is left out. */
+  | { readonly call: 'measure-local'; readonly handle: string }
   /** Removes all that belongs to the pod. Never touches the data of a `host`, `nfs` or `local` volume. */
   | { readonly call: 'tear-down'; readonly pod: string }
   /** Replies with `pods`: those that have something to tear down, sorted. */
@@ -44,16 +46,43 @@ export interface SubPathCall {
   readonly subPath: string;
 }
 
+/** Creates a mount point inside a `files` volume. A runtime can't create one in a read-only mount. */
+export interface MountPointCall {
+  readonly call: 'mount-point';
+  readonly pod: string;
+  readonly volumePath: string;
+  readonly path: string;
+  /** What will be mounted there, which decides between a file and a directory. Absent for a file of the runtime. */
+  readonly source?: string;
+}
+
+/** Writes a file such as /etc/hosts, in place so that containers that mount it see the change. Replies with `path`. */
+export interface WriteFileCall {
+  readonly call: 'write-file';
+  readonly pod: string;
+  readonly name: string;
+  readonly text: string;
+  /** A container's edits are kept until this changes. Absent if it isn't known. */
+  readonly sandbox?: string;
+}
+
 export type VolumeSource =
   /** `shared`: containers propagate mounts through it. */
   | { readonly kind: 'empty'; readonly memory: boolean; readonly sizeBytes?: number; readonly shared?: boolean }
   | FilesSource
   | ImageSource
-  /** `type` is that of a hostPath volume. */
-  | { readonly kind: 'host'; readonly path: string; readonly type: string }
+  /** `type` is that of a hostPath volume. A `persistent` one fails while a disk that once held it is not mounted. */
+  | { readonly kind: 'host'; readonly path: string; readonly type: string; readonly persistent?: true }
   | { readonly kind: 'nfs'; readonly server: string; readonly path: string; readonly options: readonly string[] }
-  /** A directory of the built-in provisioner, created on first use. */
-  | { readonly kind: 'local'; readonly handle: string };
+  | LocalSource;
+
+/** A directory of the built-in provisioner. */
+export interface LocalSource {
+  readonly kind: 'local';
+  readonly handle: string;
+  /** It has been used before, so a missing directory is an error. Otherwise it is created. */
+  readonly mustExist?: boolean;
+}
 
 /** An image's files, unpacked once per pod. Until then, a call without `pulled` replies with an empty path. */
 export interface ImageSource {
@@ -69,7 +98,7 @@ export interface FilesSource {
   readonly kind: 'files';
   readonly memory: boolean;
   readonly files: readonly VolumeFile[];
-  /** Directories on which other volumes are mounted. A runtime can't create them in a read-only mount. */
+  /** Empty directories to create beside the files. */
   readonly mountPoints?: readonly string[];
 }
 
@@ -92,6 +121,7 @@ export interface VolumeResult {
   readonly path?: string;
   readonly pods?: readonly string[];
   readonly bytes?: Readonly<Record<string, number>>;
+  readonly inodes?: Readonly<Record<string, number>>;
 }
 
 export type VolumeReply = (VolumeResult & { readonly ok: true }) | { readonly ok: false; readonly message: string };

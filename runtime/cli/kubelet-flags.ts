@@ -1,18 +1,22 @@
-// The flags for the kubelet's port, the PID limit and image garbage collection.
+// The flags for the kubelet's port, its limits on pods, and image garbage collection.
 
 import type { Command } from 'commander';
 import { imageLimits } from '../../cluster/limits/images.ts';
+import { volumeLimits } from '../../cluster/limits/volumes.ts';
+import { mebibytes } from '../../cluster/objects/volume-files.ts';
 import type { Settings } from '../peer/settings.ts';
 import { between, portMax, WrongCall } from './arguments.ts';
+import { byteCount } from './resource-flags.ts';
 
 export interface KubeletFlags {
   readonly kubeletPort?: number;
   readonly containerMaxPids?: number;
+  readonly podVolumeFilesMax?: number;
   readonly imageGcHighThreshold?: number;
   readonly imageGcLowThreshold?: number;
 }
 
-type Stored = Pick<Settings, 'kubeletPort' | 'containerMaxPids' | 'imageGc'>;
+type Stored = Pick<Settings, 'kubeletPort' | 'containerMaxPids' | 'podVolumeFilesMax' | 'imageGc'>;
 
 /** The kernel's PID_MAX_LIMIT. */
 const pidsMax = 2 ** 22;
@@ -26,6 +30,8 @@ export function kubeletFlags(command: Command): Command {
       'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)', upTo(portMax))
     .option('--container-max-pids <count>', 'the most processes and threads in a container (default: 0, no limit)',
       upTo(pidsMax))
+    .option('--pod-volume-files-max <quantity>', "the most that one pod's ConfigMap, Secret, downward API and projected volumes "
+      + `may take; 0 lifts the limits (default: ${mebibytes(volumeLimits.podFilesBytesMax)})`, byteCount)
     .option('--image-gc-high-threshold <percent>',
       `remove unused images when their disk is this full; 100 turns it off (default: ${high})`, upTo(100))
     .option('--image-gc-low-threshold <percent>', `stop removing images at this level (default: ${low})`, upTo(100));
@@ -40,6 +46,7 @@ export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
   return {
     kubeletPort: flags.kubeletPort ?? known.kubeletPort,
     containerMaxPids: flags.containerMaxPids ?? known.containerMaxPids,
+    podVolumeFilesMax: flags.podVolumeFilesMax ?? known.podVolumeFilesMax,
     imageGc: high === before.high && low === before.low ? known.imageGc : { high, low },
   };
 }

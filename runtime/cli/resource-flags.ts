@@ -16,6 +16,8 @@ export function evictionHard(text: string): Thresholds {
   return Object.fromEntries(given.map(([signal, value]) => [signal, threshold(value)]));
 }
 
+export const byteCount = (text: string): number => amount(text, quantityValue);
+
 function threshold(text: string): Threshold {
   if (!text.endsWith('%')) return { amount: amount(text, quantityValue) };
   if (!/^\d\d?(\.\d+)?%$/.test(text)) throw new WrongCall(`"${text}" must be a percentage below 100.`);

@@ -12,6 +12,7 @@ import { encodeState } from '../../cluster/state/snapshot.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authority.ts';
 import { readBackup } from '../admin/backup/file.ts';
+import { createEmptyVolume } from '../admin/empty-volume.ts';
 import { readKeyFile } from '../admin/backup/key.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -68,6 +69,7 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   const state = restoredState(backup.state, fresh, settings.name);
   // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
   writeSettings(dir, { ...settings, membership: 'member' });
+  for (const { directory } of missing) await createEmptyVolume(join(dir, directory));
   await writeLog(dir, settings, state);
   keepAuthority(dir, authority);
 }

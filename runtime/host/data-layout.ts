@@ -32,12 +32,14 @@ export const isPodDirectory = (name: string, parent: string): boolean =>
 export const podLayout: Layout = [trees('volumes', 'subpaths', 'etc', 'ready'), files(podMarker)];
 export const podsLayout: Layout = [{ name: isPodDirectory, holds: podLayout }, trees('.probe')];
 
+export const disksLayout: Layout = [files('[0-9a-f]{16}')];
+
 const runtimeLayout: Layout = [
   files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'pod-addresses'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('logs', trees('[\\w-]+_\\d+')),
-  folder('disks', files('[0-9a-f]{16}')),
+  folder('disks', ...disksLayout),
   trees('fence', 'trial'),
 ];
 

@@ -13,14 +13,14 @@ const kubeletPortDefault = 10_250;
 export async function kubeletSettings(
   dir: string, settings: Settings, runtime: string, warn: (line: string) => void,
 ): Promise<KubeletSettings> {
-  const { containerMaxPids, imageGc } = settings;
+  const { containerMaxPids, imageGc, podVolumeFilesMax } = settings;
   const { pidLimits, isolation } = capabilitiesOf(runtime);
   if (!pidLimits && containerMaxPids) {
     throw new Error(`the ${runtime} runtime can't limit PIDs; use Docker, or set --container-max-pids 0`);
   }
   const appArmor = await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '');
   return {
-    containerMaxPids, imageGc, port: await portOf(settings, warn), seccompRoot: resolve(dir, 'seccomp'),
+    containerMaxPids, imageGc, podVolumeFilesMax, port: await portOf(settings, warn), seccompRoot: resolve(dir, 'seccomp'),
     appArmor: isolation && appArmor.startsWith('Y'),
   };
 }

@@ -42,6 +42,7 @@ export interface Settings extends LogSettings {
   readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
   readonly kubeletPort?: number | undefined;
   readonly containerMaxPids?: number | undefined;
+  readonly podVolumeFilesMax?: number | undefined;
   readonly imageGc?: KubeletSettings['imageGc'];
   readonly evictionHard?: Thresholds | undefined;
   /** How long pods get when the host shuts down, and the part of it that is kept for critical pods. */

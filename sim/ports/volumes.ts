@@ -51,7 +51,11 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
   }
 
   function setUp({ pod, name, source }: SetUpCall): VolumeReply {
-    if (source.kind === 'local') return ensure(`/volumes/${source.handle}`);
+    if (source.kind === 'local') {
+      const path = `/volumes/${source.handle}`;
+      if (source.mustExist !== true || files.has(path)) return ensure(path);
+      return { ok: false, message: `the volume's data is missing: there is no directory ${path}` };
+    }
     if (source.kind === 'nfs') return ensure(`/nfs/${source.server}${source.path}`);
     // A simulated host has whatever path a pod expects.
     if (source.kind === 'host') return ensure(`/host${source.path}`, /^(Directory|$)/.test(source.type) ? null : '');
@@ -92,6 +96,11 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
         const used = (name: string): number => bytesIn(`/pods/${call.pod}/${name}`) + bytesIn(`/memory/${call.pod}/${name}`);
         return { ok: true, bytes: Object.fromEntries(call.names.map((name) => [name, used(name)])) };
       }
+      case 'measure-local': {
+        const path = `/volumes/${call.handle}`;
+        return { ok: true, bytes: files.has(path) ? { [call.handle]: bytesIn(path) } : {} };
+      }
+      case 'mount-point': return { ok: true };
       case 'tear-down':
         pods.delete(call.pod);
         return remove(`/pods/${call.pod}`, `/memory/${call.pod}`);

@@ -4,8 +4,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { volumeLimits } from '../../cluster/limits/volumes.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createVolumes, removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { mountsWithin, unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
@@ -114,6 +116,84 @@ test('a peer that has to keep Secrets on disk says so once', async () => {
   const { volumes } = realNode({ engine: { sees: async () => false }, log: (line) => lines.push(line) });
   for (const name of ['one', 'two']) await volumes.setUp(name, files({ key: '1' }, { memory: true }));
   assert.equal(lines.map((line) => line.includes('are kept on disk')), [true]);
+});
+
+test("a container's edit of resolv.conf lasts as long as its sandbox", async () => {
+  const { volumes, open } = realNode();
+  const write = async (text, sandbox, client = volumes) =>
+    read((await client.must({ call: 'write-file', pod: 'a', name: 'resolv.conf', text, sandbox })).path);
+  const { path } = await volumes.must({ call: 'write-file', pod: 'a', name: 'resolv.conf', text: 'one', sandbox: 's1' });
+  assert.is(await write('two', 's1'), 'two');
+  for (const edit of ['nameserver 127.0.0.1\n', '']) {
+    fs.writeFileSync(path, edit);
+    assert.equal([await write('three', 's1'), await write('four', undefined, clientOf(open))], [edit, edit]);
+  }
+  assert.is(await write('five', 's2'), 'five');
+  // As an earlier release left it.
+  for (const [found, expected] of [['search a\nnameserver 1\n', 'search a\nnameserver 2\n'], ['nameserver 1\n', 'nameserver 1\n']]) {
+    fs.rmSync(join(path, '../.resolv.conf.written'));
+    fs.writeFileSync(path, found);
+    assert.is(await write('search a\nnameserver 2\n'), expected);
+  }
+});
+
+test('mount points match what is mounted, and cause no rewrite of the files', async () => {
+  const { volumes, hostPath } = realNode();
+  const source = files({ 'sub/key': 'value' }), volumePath = await volumes.setUp('config', source);
+  const version = fs.readlinkSync(join(volumePath, '..data')), file = join(volumePath, 'sub/key');
+  const points = { 'a/dir': hostPath, 'b/file': file, 'sub/inner': file, 'sub/key': file, 'log': undefined };
+  for (const [path, from] of Object.entries(points)) await volumes.must({ call: 'mount-point', pod: 'a', volumePath, path, source: from });
+  await volumes.setUp('config', source);
+  assert.equal(Object.keys(points).map((path) => fs.statSync(join(volumePath, path)).isDirectory()), [true, false, false, false, false]);
+  assert.equal([fs.readlinkSync(join(volumePath, '..data')), read(file)], [version, 'value']);
+});
+
+test('hung calls are reported, and hold up neither other pods nor the threads of the peer', async () => {
+  const lines = [], { volumes, dir } = realNode({ stallMs: 1_500, log: (line) => lines.push(line) });
+  const pods = Array.from({ length: volumeLimits.workerCallsMax + 6 }, (_, at) => `pod-${at}`);
+  // Opening a pipe that has no writer blocks a thread, as a frozen file system does.
+  const pipe = join(dir, 'pipe'), write = (pod) => volumes.call({ call: 'write-file', pod, name: 'hosts', text: 'text' });
+  execFileSync('mkfifo', [pipe]);
+  for (const pod of pods) {
+    fs.mkdirSync(join(dir, 'pods', pod, 'etc'), { recursive: true });
+    fs.symlinkSync(pipe, join(dir, 'pods', pod, 'etc/.hosts.written'));
+  }
+  const until = async (pod) => { while (!(await write(pod)).ok) await sleep(20); };
+  try {
+    for (const reply of await Promise.all(pods.map(write))) assert.match(reply.message, 'has not responded');
+    assert.match((await volumes.call({ call: 'tear-down', pod: pods[0] })).message, 'has not responded');
+    await fs.promises.writeFile(join(dir, 'log'), 'entry');
+    await until('healthy');
+    assert.is(lines.filter((line) => /of pod pod-\d+ has not responded/.test(line)).length, pods.length);
+  } finally {
+    for (const pod of pods) fs.unlinkSync(join(dir, 'pods', pod, 'etc/.hosts.written'));
+    fs.closeSync(fs.openSync(pipe, 'r+'));
+  }
+  await Promise.all(pods.map(until));
+  assert.ok(lines.includes('the directory of pod pod-0 responds again'));
+});
+
+rootTest('no claim is created, used or deleted while its disk is not mounted', async () => {
+  const { dir, open, hostPath } = realNode(), disk = join(dir, 'volumes');
+  for (const point of [disk, hostPath]) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', point]);
+  const volumes = clientOf(open), onHost = { kind: 'host', path: join(hostPath, 'db'), type: 'DirectoryOrCreate', persistent: true };
+  await volumes.setUp('data', onHost);
+  while (fs.readdirSync(join(dir, 'runtime/disks')).length < 2) await sleep(10);
+  for (const point of [disk, hostPath]) execFileSync('umount', [point]);
+  const create = { call: 'set-up', pod: 'b', name: 'data', source: { kind: 'local', handle: 'pvc-1' } };
+  for (const call of [create, { call: 'delete-local', handle: 'pvc-1' }, { ...create, source: onHost }]) {
+    assert.match((await volumes.call(call)).message, /the disk that belongs at .*(volumes|host) is not mounted/);
+  }
+  assert.equal([fs.readdirSync(disk), fs.readdirSync(hostPath)], [[], []]);
+  fs.rmSync((await volumes.call(create)).message.split('delete ')[1]);
+  await volumes.must(create);
+});
+
+rootTest("only small Secrets share the host's tmpfs", async () => {
+  const { volumes, dir } = realNode();
+  const secret = (bytes) => files({ key: 'x'.repeat(bytes) }, { memory: true });
+  const paths = [await volumes.setUp('a', secret(100_000)), await volumes.setUp('b', secret(100_000))];
+  assert.equal([paths.map(isTmpfs), await mountsWithin(dir)], [[true, true], [paths[1]]]);
 });
 
 rootTest('memory volumes are on tmpfs, and stop at their size', async () => {

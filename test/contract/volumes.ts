@@ -84,6 +84,17 @@ export function volumesContract(test, adapter, createNode) {
     assert.equal([read(`${path}/pg/data/row`), read(`${other}/row`)], [null, 'other']);
   });
 
+  check('a claim that was used before is never created again', async (volumes, { write }) => {
+    const used = { call: 'set-up', pod: 'a', name: 'data', source: { kind: 'local', handle: 'pvc-1', mustExist: true } };
+    const measure = async () => (await volumes.must({ call: 'measure-local', handle: 'pvc-1' })).bytes['pvc-1'];
+    assert.match((await volumes.call(used)).message, "the volume's data is missing");
+    assert.is(await measure(), undefined);
+    const path = await volumes.setUp('data', { kind: 'local', handle: 'pvc-1' });
+    write(`${path}/file`, 'x'.repeat(100_000));
+    assert.is((await volumes.must(used)).path, path);
+    assert.ok(await measure() >= 100_000);
+  });
+
   check('tear-down leaves host paths and other pods alone', async (volumes, { read, write, hostPath }) => {
     const host = await volumes.setUp('host', { kind: 'host', path: hostPath, type: 'Directory' });
     const neighbour = await volumes.setUp('secret', files({ key: '1' }, { memory: true }), { pod: 'ab' });

@@ -4,14 +4,17 @@
 //     ..data -> ..2026_01_31_12_00_00.abcdef
 //     app.conf -> ..data/app.conf
 
-import { chmod, mkdir, mkdtemp, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, mkdtemp, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { descendingPathErrors, pathSegments } from '../../../cluster/objects/volumes.ts';
 import type { FilesSource, VolumeFile } from '../../../cluster/ports/volumes.ts';
 import { ignoring } from './file-tree.ts';
 import { setFileAccess } from './ownership.ts';
+import { noteProgress } from './progress.ts';
 
 const dataLink = '..data';
+/** Marks an empty file that is only there to be mounted on. */
+export const mountPointMode = 0o000;
 
 export async function writeAtomically(volume: string, source: FilesSource, group: number | undefined): Promise<void> {
   const { files, mountPoints = [] } = source;
@@ -37,7 +40,12 @@ export async function writeAtomically(volume: string, source: FilesSource, group
 /** Compares contents, so that a restart of the peer triggers no reload, and files lost in a power cut are rewritten. */
 async function holds(directory: string, files: readonly VolumeFile[]): Promise<boolean> {
   const entries = await ignoring(['ENOENT'], readdir(directory, { recursive: true, withFileTypes: true }));
-  if (entries?.filter((entry) => entry.isFile()).length !== files.length) return false;
+  if (entries === null) return false;
+  const wanted = new Set(files.map(({ path }) => join(directory, path)));
+  for (const path of entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))) {
+    const extra = wanted.has(path) ? null : await lstat(path);
+    if (extra !== null && (extra.size > 0 || (extra.mode & 0o777) !== mountPointMode)) return false;
+  }
   for (const { path, data, encoding } of files) {
     const found = await readFile(join(directory, path)).catch(() => null);
     if (!found?.equals(Buffer.from(data, encoding))) return false;
@@ -52,6 +60,7 @@ async function publish(volume: string, files: readonly VolumeFile[], group: numb
   try {
     await chmod(version, 0o755);
     for (const { path, data, encoding, mode, owner } of files) {
+      noteProgress();
       await createDirectories(version, dirname(path));
       await writeFile(join(version, path), data, { encoding, mode: 0o600 });
       await setFileAccess(join(version, path), mode, owner, group);
@@ -66,7 +75,7 @@ async function publish(volume: string, files: readonly VolumeFile[], group: numb
 }
 
 /** Like `mkdir -p`, but independent of the umask. */
-async function createDirectories(root: string, path: string): Promise<void> {
+export async function createDirectories(root: string, path: string): Promise<void> {
   let directory = root;
   for (const segment of pathSegments(path)) {
     directory = join(directory, segment);

@@ -2,8 +2,10 @@
 
 import { constants } from 'node:fs';
 import type { Stats } from 'node:fs';
-import { lstat, open, readdir } from 'node:fs/promises';
+import { lstat, open, readdir, realpath } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import { noteProgress } from './progress.ts';
 
 /** `path` keeps leading to the same file, even if that is renamed or replaced by a link. */
 export interface Pinned {
@@ -16,6 +18,7 @@ const pathOnly = 0o10000000;
 
 /** Only Linux can pin a file. Elsewhere `use` gets the plain path. */
 export async function withPinned<T>(path: string | Buffer, use: (file: Pinned) => Promise<T>): Promise<T> {
+  noteProgress();
   if (process.platform !== 'linux') return use({ path: path.toString(), stats: await lstat(path) });
   const handle = await open(path, pathOnly | constants.O_NOFOLLOW);
   try {
@@ -55,16 +58,25 @@ export async function walk(root: string, visitor: Visitor): Promise<void> {
   await visit(root, 0);
 }
 
-export async function usedBytes(root: string): Promise<number> {
+export async function usageOf(root: string): Promise<{ bytes: number; inodes: number }> {
   const linked = new Set<number>();
-  let bytes = 0;
+  const usage = { bytes: 0, inodes: 0 };
   await walk(root, {
     before({ stats }) {
-      if (!linked.has(stats.ino)) bytes += stats.blocks * 512;
+      if (linked.has(stats.ino)) return;
+      usage.bytes += stats.blocks * 512;
+      usage.inodes += 1;
       if (stats.isFile() && stats.nlink > 1) linked.add(stats.ino);
     },
   });
-  return bytes;
+  return usage;
+}
+
+export const usedBytes = async (root: string): Promise<number> => (await usageOf(root)).bytes;
+
+/** Resolves the links in the part of `path` that exists. */
+export async function resolveExisting(path: string): Promise<string> {
+  return await ignoring(['ENOENT'], realpath(path)) ?? join(await resolveExisting(dirname(path)), basename(path));
 }
 
 export const exists = async (path: string): Promise<boolean> => await ignoring(['ENOENT'], lstat(path)) !== null;

@@ -14,11 +14,14 @@ export const mount = (...args: string[]): Promise<void> => run('mount', args);
 export async function mountsWithin(directory: string): Promise<string[]> {
   const table = await ignoring(['ENOENT'], readFile('/proc/self/mountinfo', 'utf8')) ?? '';
   return table.split('\n')
-    .map((line) => line.split(' ')[4] ?? '')
-    .map((field) => field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8))))
+    .map((line) => unescapePath(line.split(' ')[4] ?? ''))
     .filter((path) => isWithin(path, directory))
     .sort();
 }
+
+/** The kernel's mount table and /etc/fstab write a space as `\040`. */
+export const unescapePath = (field: string): string =>
+  field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
 
 export const isMounted = async (path: string): Promise<boolean> => (await mountsWithin(path)).includes(path);
 

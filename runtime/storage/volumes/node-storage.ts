@@ -1,7 +1,7 @@
 // Where volumes go on this node, and what the peer is allowed to do there.
 
 import { createHash } from 'node:crypto';
-import { constants, mkdirSync, realpathSync } from 'node:fs';
+import { constants, mkdirSync, readdirSync, realpathSync } from 'node:fs';
 import { access, lstat, mkdir, mkdtemp, readdir, realpath, rmdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoring } from './file-tree.ts';
@@ -27,26 +27,35 @@ export interface EngineFiles {
   removeScratch?(): Promise<void>;
 }
 
-export interface NodeStorage {
-  readonly engine: EngineFiles | undefined;
+export interface StoragePaths {
+  /** The peer's directory, without links. */
+  readonly dir: string;
   podPath(...names: string[]): string;
-  localPath(handle: string): string;
+  /** Without a handle, the directory of all claims. It may be a link, or on a disk that hangs. */
+  localPath(...handle: string[]): string;
+}
+
+export interface NodeStorage extends StoragePaths {
+  readonly engine: Pick<EngineFiles, 'erase' | 'unpack'> | undefined;
   /** Whether the peer can make mounts that containers will see. */
   canMount(): Promise<boolean>;
   /** The pod's private directory on one of the host's tmpfs mounts, or null if none is usable. */
   createMemory(pod: string): Promise<string | null>;
   findMemory(pod: string): Promise<string | null>;
+  warnOnce(line: string): void;
+}
+
+export interface PeerStorage extends NodeStorage {
   /** Cleans up after a peer that died while it probed the engine. */
   removeProbes(): Promise<void>;
-  warnOnce(line: string): void;
 }
 
 const tmpfsMagic = 0x01021994;
 
-export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): NodeStorage {
+export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): PeerStorage {
   // Volumes are world-writable so that any container user can write to them. These two keep the host's users out.
   const pods = privateDirectory(join(dir, 'pods'));
-  const local = privateDirectory(join(dir, 'volumes'));
+  if (!readdirSync(dir).includes('volumes')) privateDirectory(join(dir, 'volumes'));
   const memoryPrefix = `shoal-${createHash('sha256').update(pods).digest('hex').slice(0, 12)}`;
   const podPrefix = (pod: string): string => `${memoryPrefix}-${fileName(pod)}.`;
   const warned = new Set<string>();
@@ -92,8 +101,7 @@ export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): NodeS
     engine,
     canMount,
     findMemory,
-    podPath: (...names) => join(pods, ...names.map(fileName)),
-    localPath: (handle) => join(local, fileName(handle)),
+    ...storagePaths(realpathSync(dir), pods),
     async createMemory(pod) {
       const root = await sharedTmpfs();
       return root === null ? null : await findMemory(pod) ?? mkdtemp(join(root, podPrefix(pod)));
@@ -114,6 +122,12 @@ export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): NodeS
     },
   };
 }
+
+export const storagePaths = (dir: string, pods: string): StoragePaths => ({
+  dir,
+  podPath: (...names) => join(pods, ...names.map(fileName)),
+  localPath: (...handle) => join(dir, 'volumes', ...handle.map(fileName)),
+});
 
 function privateDirectory(path: string): string {
   mkdirSync(path, { recursive: true, mode: 0o700 });

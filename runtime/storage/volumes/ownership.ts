@@ -1,9 +1,9 @@
 // Gives a pod's user and fsGroup access to files. A peer without root can't give files away, so it opens them to all
 // of the pod's users instead.
 
-import { chmod, chown, stat } from 'node:fs/promises';
+import { chmod, chown, mkdir, rename, stat } from 'node:fs/promises';
 import type { FsGroup } from '../../../cluster/ports/volumes.ts';
-import { ignoring, walk } from './file-tree.ts';
+import { exists, ignoring, walk } from './file-tree.ts';
 
 const fileBits = 0o660;
 /** Includes setgid, so that new files inherit the group. */
@@ -20,6 +20,17 @@ export async function applyFsGroup(root: string, { id, onRootMismatch }: FsGroup
       if (await changeOwner(path, -1, id)) await chmod(path, wanted);
     },
   });
+}
+
+/** Creates a world-writable directory in one step. An existing one keeps the mode that its pod gave it. */
+export async function createOpenDirectory(path: string, fsGroup?: FsGroup): Promise<string> {
+  if (await exists(path)) return path;
+  const draft = `${path}~`;
+  await mkdir(draft, { recursive: true });
+  await chmod(draft, 0o777);
+  if (fsGroup !== undefined) await applyFsGroup(draft, fsGroup);
+  await rename(draft, path);
+  return path;
 }
 
 export async function setFileAccess(path: string, mode: number, owner = -1, group = -1): Promise<void> {

@@ -3,10 +3,11 @@
 import { chmod, lstat, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isPodDirectory, podLayout } from '../../host/data-layout.ts';
-import { foreignIn, isDirectory, ownedIn, removeIfEmpty } from '../../host/ownership.ts';
+import { foreignIn, isDirectory, ownedIn } from '../../host/ownership.ts';
 import { entriesOf, ignoring, withPinned } from './file-tree.ts';
 import { mountsWithin, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
+import { noteProgress, whileBusy } from './progress.ts';
 
 export async function tearDownPod(storage: NodeStorage, pod: string): Promise<void> {
   const memory = await storage.findMemory(pod);
@@ -19,16 +20,12 @@ export async function tearDownPod(storage: NodeStorage, pod: string): Promise<vo
   for (const path of await mountsWithin(volumes)) if (dirname(path) !== volumes) await unmountWithin(path);
   for (const directory of directories) await unmountWithin(directory);
   for (const directory of directories) await removeTree(storage, directory);
-  removeIfEmpty(home);
+  await ignoring(['ENOENT', 'ENOTEMPTY', 'EEXIST'], rmdir(home));
 }
 
 /** False for the engine's probe, and for a pod's directory in which only the files of others are left. */
 export const hasPodFiles = (path: string): boolean =>
   !basename(path).startsWith('.') && isDirectory(path) && (ownedIn(path, podLayout).length > 0 || foreignIn(path, podLayout).length === 0);
-
-/** Shoal mounts nothing in a claim's directory, so a mount there is someone else's and stops the deletion. */
-export const deleteLocalVolume = (storage: NodeStorage, handle: string): Promise<void> =>
-  removeTree(storage, storage.localPath(handle));
 
 export async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
   const [mounted] = await mountsWithin(root);
@@ -36,14 +33,15 @@ export async function removeTree({ engine }: NodeStorage, root: string): Promise
   if (await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root))) !== null) return;
   // Containers create files as users that a peer without root has no power over.
   if (engine === undefined) throw new Error(`can't delete ${root}: permission denied`);
-  await engine.erase(root);
+  await whileBusy(engine.erase(root));
 }
 
 /**
  * Unlike `fs.rm`, this stays inside the tree if a directory turns into a link meanwhile. It also takes one file at a
- * time, which leaves the thread pool free for the log's writes.
+ * time, and so one thread.
  */
 async function remove(path: Buffer): Promise<void> {
+  noteProgress();
   const stats = await ignoring(['ENOENT'], lstat(path));
   if (stats === null) return;
   if (!stats.isDirectory()) return unlink(path);

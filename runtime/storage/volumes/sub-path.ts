@@ -2,11 +2,11 @@
 // between our check and the runtime's mount. So we open it without following links and bind-mount the open file.
 
 import { chmod, link, mkdir, realpath, rmdir, unlink, writeFile } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { pathSegments } from '../../../cluster/objects/volumes.ts';
 import type { SubPathCall } from '../../../cluster/ports/volumes.ts';
-import { ignoring, withPinned } from './file-tree.ts';
+import { ignoring, resolveExisting, withPinned } from './file-tree.ts';
 import type { Pinned } from './file-tree.ts';
 import { isWithin, mount, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
@@ -33,11 +33,6 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
     // A hard link keeps a ConfigMap's file mountable after an update has deleted its version of the volume.
     return stats.isFile() ? link(resolved, pin).then(() => pin, () => resolved) : resolved;
   }));
-}
-
-/** Resolves the links in the part of `path` that exists. */
-async function resolveExisting(path: string): Promise<string> {
-  return await ignoring(['ENOENT'], realpath(path)) ?? join(await resolveExisting(dirname(path)), basename(path));
 }
 
 /** Opens each segment from the one before, and creates those that are missing as directories with this mode. */

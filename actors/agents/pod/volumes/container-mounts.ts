@@ -4,7 +4,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { descendingPathErrors, mountTarget } from '../../../../cluster/objects/volumes.ts';
 import type { VolumeMount } from '../../../../cluster/objects/volumes.ts';
 import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts';
-import type { SubPathCall } from '../../../../cluster/ports/volumes.ts';
+import type { MountPointCall, SubPathCall } from '../../../../cluster/ports/volumes.ts';
 import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
@@ -15,6 +15,21 @@ export interface MountPlan {
   readonly mounts: readonly ContainerMount[];
   /** Mounts whose source comes from the reply to `call`. */
   readonly subPaths: readonly SubPathMount[];
+  /** The targets at which volumes of files are mounted. */
+  readonly fileTargets: readonly string[];
+}
+
+/** The mount points that a container needs inside its volumes of files. `isFiles` knows those by their target. */
+export function planMountPoints(
+  pod: string, { terminationMessagePath }: ContainerSpec, mounts: readonly ContainerMount[], isFiles: (target: string) => boolean,
+): MountPointCall[] {
+  const inner = [...mounts, ...terminationMessagePath ? [{ target: mountTarget(terminationMessagePath), source: undefined }] : []];
+  return inner.flatMap(({ target, source }) => {
+    const [parent] = mounts.filter((each) => target.startsWith(`${each.target}/`)).sort((a, b) => b.target.length - a.target.length);
+    if (parent === undefined || !isFiles(parent.target)) return [];
+    const path = target.slice(parent.target.length + 1);
+    return { call: 'mount-point', pod, volumePath: parent.source, path, ...source !== undefined && { source } };
+  });
 }
 
 interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
@@ -23,6 +38,7 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
   const declared = containersOf(pod).find(({ name }) => name === spec.name)?.volumeMounts ?? [];
   const mounts: ContainerMount[] = [];
   const subPaths: SubPathMount[] = [];
+  const fileTargets: string[] = [];
   for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status)].entries()) {
     const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
     const volume = status.prepared.get(name);
@@ -34,6 +50,7 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
       ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
       ...volume.optional ? { optional: true } : {},
     };
+    if (volume.call.call === 'set-up' && volume.call.source.kind === 'files') fileTargets.push(mount.target);
     const subPath = subPathOf(volumeMount, spec);
     if (typeof subPath !== 'string') return subPath;
     if (subPath === '') {
@@ -43,7 +60,7 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
       subPaths.push({ volume: name, mount, call: { call: 'sub-path', ...id, volumePath: volume.path, subPath } });
     }
   }
-  return { mounts, subPaths };
+  return { mounts, subPaths, fileTargets };
 }
 
 /** A container that mounts its own /etc/hosts or /etc/resolv.conf keeps it. */

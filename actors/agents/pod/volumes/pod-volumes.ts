@@ -8,7 +8,9 @@ import { startRoot } from '../../../root.ts';
 import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
 import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
+import { createFileBudget } from './file-budget.ts';
 import { setUpImageVolume } from './image-volume.ts';
+import { setUpLocalVolume } from './local-data.ts';
 import { syncMachine } from './sync-machine.ts';
 import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
@@ -20,7 +22,9 @@ export interface PodVolumes {
   /** Calls `ready` once every volume is set up. Replaces an earlier callback. */
   whenReady(ready: () => void, failed?: (message: string) => void): void;
   /** Syncs for a container that is about to be created. `done` is called even if the sync fails or is stopped. */
-  prepare(pod: Pod, podIP: string, done: (status: VolumeStatus) => void): void;
+  prepare(pod: Pod, podIP: string, done: (status: VolumeStatus) => void, sandbox?: string): void;
+  /** What is set up now. */
+  prepared(): readonly Prepared[];
   /** The pod, or an object that it may refer to, changed. */
   changed(pod?: Pod): void;
   /** Makes the next sync repeat its calls, in case something on the node removed the files. */
@@ -38,6 +42,9 @@ export interface VolumeStatus {
 
 export type PullImage = (image: string, done: (result: RuntimeResult) => void, pod: Pod) => void;
 
+const isPersistent = ({ call }: Wanted): boolean =>
+  call.call === 'set-up' && (call.source.kind === 'local' || (call.source.kind === 'host' && call.source.persistent === true));
+
 export function createPodVolumes(
   services: PeerServices, recorder: Recorder, initial: Pod,
   pull: PullImage = (image, done) => services.runtime({ call: 'pull', image }, done),
@@ -51,6 +58,7 @@ export function createPodVolumes(
   const awaitingSync: ((status: VolumeStatus) => void)[] = [];
   let pod = initial;
   let podIP = pod.status?.podIP;
+  let sandboxId: string | undefined;
   let onReady: (() => void) | null = null;
   let onFailure: ((message: string) => void) | undefined;
   let stopped = false;
@@ -69,6 +77,7 @@ export function createPodVolumes(
   }
 
   function send(_: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
+    if (call.call === 'set-up' && call.source.kind === 'local') return setUpLocalVolume(services, call, call.source, done);
     if (call.call !== 'set-up' || call.source.kind !== 'image') return callVolumes(services, call, done);
     setUpImageVolume(services, {
       call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped,
@@ -76,19 +85,20 @@ export function createPodVolumes(
   }
 
   function wanted(): readonly Wanted[] {
+    const overBudget = createFileBudget(pod, services.self.kubelet?.podVolumeFilesMax);
     const volumes = mountedVolumes(pod).flatMap((volume) => {
       const state = services.state();
       const result = wantedVolume({
         pod, volume, state, node: services.self, hasTokenKeys: keyRingOf(state) !== null,
         token: (projection) => tokens(pod, volume, projection),
       });
-      if (!('error' in result)) return result;
-      fail(volume.name, result.error);
-      return [];
+      const error = 'error' in result ? result.error : overBudget(result.call);
+      if (error !== null) fail(volume.name, error);
+      return 'error' in result || error !== null ? [] : result;
     });
     if (podIP === undefined || !writesEtcFiles(services)) return volumes;
     const dns = nodeDns(services);
-    return dns === null ? volumes : [...volumes, ...wantedEtcFiles(pod, podIP, dns, warnOnce)];
+    return dns === null ? volumes : [...volumes, ...wantedEtcFiles(pod, podIP, dns, warnOnce, sandboxId)];
   }
 
   function record(request: Wanted, reply: VolumeReply): void {
@@ -98,6 +108,8 @@ export function createPodVolumes(
       stale.delete(request.name);
     } else {
       stale.add(request.name);
+      // A runtime might create the missing directory, empty.
+      if (isPersistent(request)) prepared.delete(request.name);
       fail(request.name, reply.message);
     }
   }
@@ -134,8 +146,12 @@ export function createPodVolumes(
       onReady = ready;
       changed();
     },
-    prepare(latest, address, done) {
+    prepared: () => [...prepared.values()],
+    prepare(latest, address, done, sandbox) {
       podIP = address;
+      sandboxId = sandbox;
+      // The data may have gone since the last container started.
+      for (const each of prepared.values()) if (isPersistent(each)) stale.add(each.name);
       awaitingSync.push(done);
       changed(latest);
     },

@@ -7,7 +7,7 @@ import type { Concerns } from '../../../../cluster/state/concerns.ts';
 import type { Recorder } from '../../../recorder.ts';
 import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
-import { planMounts } from './container-mounts.ts';
+import { planMountPoints, planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
 import { createPodVolumes } from './pod-volumes.ts';
 import type { PodVolumes, PullImage } from './pod-volumes.ts';
@@ -94,11 +94,11 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
         if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
         const plan = planMounts(pod, spec, status);
         if ('error' in plan) return done(configError(plan.error));
-        createWithMounts(services, spec, plan, (result) => {
+        createWithMounts(services, pod.metadata.uid, spec, plan, (result) => {
           if (!result.ok) volumes.invalidate();
           done(result);
         });
-      });
+      }, spec.sandbox);
     },
     measure(uid, done) {
       const pod = active.get(uid)?.pod();
@@ -125,7 +125,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
 }
 
 function createWithMounts(
-  services: PeerServices, spec: ContainerSpec, plan: MountPlan, done: (result: RuntimeResult) => void,
+  services: PeerServices, uid: string, spec: ContainerSpec, plan: MountPlan, done: (result: RuntimeResult) => void,
 ): void {
   const mounts = [...plan.mounts];
   let error: string | null = null;
@@ -133,8 +133,13 @@ function createWithMounts(
     if (reply.ok) mounts.push({ ...mount, source: reply.path ?? '' });
     else error ??= `failed to prepare subPath for volumeMount "${volume}" of container "${spec.name}": ${reply.message}`;
   }, () => {
-    if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts } }, done);
-    else done(configError(error));
+    const calls = error === null ? planMountPoints(uid, spec, mounts, (target) => plan.fileTargets.includes(target)) : [];
+    callEach(services, calls.map((call) => ({ call })), ({ call }, reply) => {
+      if (!reply.ok) error ??= `failed to create the mount point "${call.path}" of container "${spec.name}": ${reply.message}`;
+    }, () => {
+      if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts } }, done);
+      else done(configError(error));
+    });
   });
 }
 

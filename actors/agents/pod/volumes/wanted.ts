@@ -44,10 +44,11 @@ export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
 }
 
 export function wantedEtcFiles(
-  pod: Pod, podIP: string, node: NodeDns, warn: (reason: string, message: string) => void,
+  pod: Pod, podIP: string, node: NodeDns, warn: (reason: string, message: string) => void, sandbox?: string,
 ): readonly Wanted[] {
+  const ids = { pod: pod.metadata.uid, ...sandbox !== undefined && { sandbox } };
   const file = (name: string, text: string, optional: boolean): Wanted =>
-    ({ name: `/etc/${name}`, call: { call: 'write-file', pod: pod.metadata.uid, name, text }, readOnly: false, optional });
+    ({ name: `/etc/${name}`, call: { call: 'write-file', ...ids, name, text }, readOnly: false, optional });
   const { hostAliases = [], dnsConfig = {} }: PodDnsSpec = pod.spec;
   const hosts = file('hosts', podHostsFile(pod, podIP, node), hostAliases.length === 0);
   const { text, warnings } = podResolvConf(pod, node);

@@ -4,6 +4,7 @@
 import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
+import { dataAnnotation, provisionedByAnnotation } from '../../../../cluster/objects/local-data.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import {
   classKey, classNameOf, localDataFinalizer, localProvisioner, noProvisioner, requestedSize, selectedNodeAnnotation,
@@ -18,8 +19,6 @@ import { noteOf } from '../pod-creation.ts';
 import { warningOf, writeOne } from '../steps.ts';
 import { annotated, boundClaim, boundVolume } from './binding.ts';
 import { selectedNode } from './matching.ts';
-
-export const provisionedByAnnotation = 'pv.kubernetes.io/provisioned-by';
 
 const report = (note: Note): Reconciliation => ({ steps: [], notes: [note] });
 
@@ -95,7 +94,7 @@ function newLocalVolume(
   const name = `pvc-${claim.metadata.uid}`;
   const metadata = {
     name,
-    annotations: { [provisionedByAnnotation]: localProvisioner },
+    annotations: { [provisionedByAnnotation]: localProvisioner, [dataAnnotation]: 'pending' },
     finalizers: [volumeProtection, localDataFinalizer],
   };
   const spec: PersistentVolume['spec'] = {

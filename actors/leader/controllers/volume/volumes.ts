@@ -18,7 +18,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { withPhase } from './binding.ts';
-import { provisionedByAnnotation } from './provisioning.ts';
+import { provisionedByAnnotation } from '../../../../cluster/objects/local-data.ts';
 
 export const persistentVolumeController: ControllerDefinition = {
   name: 'volumes',

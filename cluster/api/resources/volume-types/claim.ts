@@ -1,13 +1,14 @@
 // persistentVolumeClaim: the PersistentVolume that a claim is bound to.
 
 import { objectKey } from '../../../ids.ts';
+import { isUnused } from '../../../objects/local-data.ts';
 import { matchesNodeSelector } from '../../../objects/node-affinity.ts';
 import { controllerOf, resources } from '../../../objects/objects.ts';
 import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/storage.ts';
 import type { Node } from '../../../objects/types.ts';
 import { get } from '../../../state/query.ts';
-import { planHostPath } from './host-path.ts';
+import { contentsOf } from '../../../state/state.ts';
 import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
@@ -49,14 +50,16 @@ function planPersistentVolume(volume: PersistentVolume, context: VolumeContext):
   const { mountOptions = [] } = spec;
   if (spec.nfs !== undefined) return planNfs({ ...spec.nfs, mountOptions });
   if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only nfs volumes support` };
-  if (spec.hostPath !== undefined) return planHostPath(spec.hostPath);
-  if (spec.local !== undefined) {
-    return { ...planHostPath({ path: spec.local.path, type: 'Directory' }), appliesFsGroup: true };
-  }
+  if (spec.hostPath !== undefined) return planOnHost(spec.hostPath, false);
+  if (spec.local !== undefined) return planOnHost({ path: spec.local.path, type: 'Directory' }, true);
   const local = localVolumeOf(volume);
   if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
-  return { source: { kind: 'local', handle: local.handle }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
+  const mustExist = !isUnused(volume, context.pod, contentsOf(context.state).level);
+  return { source: { kind: 'local', handle: local.handle, mustExist }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
 }
+
+const planOnHost = ({ path, type = '' }: VolumeSources['hostPath'], appliesFsGroup: boolean): VolumePlan =>
+  ({ source: { kind: 'host', path, type, persistent: true }, readOnly: false, appliesFsGroup });
 
 /** A pod with a nodeName bypasses the scheduler. It must not get an empty directory in place of another node's data. */
 function isReachable(volume: PersistentVolume, { state, node: { name } }: VolumeContext): boolean {

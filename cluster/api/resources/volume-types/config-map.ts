@@ -18,7 +18,7 @@ export const configMap: VolumeType<VolumeSources['configMap']> = {
     validateKeyFiles(errors, source, path);
   },
   plan: (spec, context) =>
-    filesPlan(configMapFiles(spec, context), { memory: false, defaultMode: spec.defaultMode }, context),
+    filesPlan(configMapFiles(spec, context), { memory: false, defaultMode: spec.defaultMode }),
 };
 
 export function configMapFiles(projection: KeyProjection, { state, pod }: VolumeContext): Files {

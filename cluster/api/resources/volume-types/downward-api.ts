@@ -20,7 +20,7 @@ export const downwardAPI: VolumeType<VolumeSources['downwardAPI']> = {
     validateDownwardFiles(errors, source, path);
   },
   plan: (spec, context) =>
-    filesPlan(downwardFiles(spec, context), { memory: true, defaultMode: spec.defaultMode }, context),
+    filesPlan(downwardFiles(spec, context), { memory: true, defaultMode: spec.defaultMode }),
 };
 
 export function defaultDownward<T extends Loose<DownwardProjection>>(source: T): T {
@@ -75,7 +75,12 @@ function metadataValue(path: string, metadata: ObjectMeta): string | Unavailable
   const [, field, key] = /^metadata\.(\w+)(?:\['(.*)'\])?$/.exec(path) ?? [];
   if (field === 'name' || field === 'namespace' || field === 'uid') return metadata[field] ?? '';
   if (field !== 'labels' && field !== 'annotations') return { error: `unsupported fieldPath: ${path}` };
-  const values = new Map(Object.entries(metadata[field] ?? {}));
-  if (key !== undefined) return values.get(key) ?? '';
-  return [...values.keys()].sort().map((name) => `${name}=${JSON.stringify(values.get(name))}`).join('\n');
+  const values = metadata[field] ?? {};
+  if (key !== undefined) return Object.hasOwn(values, key) ? values[key] ?? '' : '';
+  const text = formatted.get(values) ?? Object.keys(values).sort().map((name) => `${name}=${JSON.stringify(values[name])}`).join('\n');
+  formatted.set(values, text);
+  return text;
 }
+
+/** A pod can ask for its annotations in thousands of files, which then share one string. */
+const formatted = new WeakMap<object, string>();

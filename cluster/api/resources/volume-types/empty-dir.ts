@@ -29,7 +29,8 @@ export const emptyDir: VolumeType<VolumeSources['emptyDir']> = {
   },
 };
 
-function memoryLimit({ spec }: Pod): number {
+/** Infinite if a container has no limit. */
+export function memoryLimit({ spec }: Pod): number {
   return [...spec.initContainers ?? [], ...spec.containers]
     .reduce((sum, { resources }) => sum + (memoryBytes(resources?.limits) || Infinity), 0);
 }

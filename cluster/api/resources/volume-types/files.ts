@@ -5,8 +5,7 @@ import type { KeyProjection } from '../../../objects/volumes.ts';
 import type { VolumeFile } from '../../../ports/volumes.ts';
 import { invalid, invalidEach, required } from '../validate.ts';
 import type { Errors, Loose } from '../validate.ts';
-import { nestedMountPoints } from './mounts.ts';
-import type { Unavailable, VolumeContext, VolumePlan } from './volume-type.ts';
+import type { Unavailable, VolumePlan } from './volume-type.ts';
 
 /** A file without a mode gets the volume's default. */
 export type ProjectedFile = Omit<VolumeFile, 'mode'> & { readonly mode?: number | undefined };
@@ -15,7 +14,7 @@ type Content = Pick<VolumeFile, 'data' | 'encoding'>;
 
 /** Of two files with the same path, the later one wins. */
 export function filesPlan(
-  files: Files, options: { memory: boolean; defaultMode: number | undefined }, { pod, volume }: VolumeContext,
+  files: Files, options: { memory: boolean; defaultMode: number | undefined },
 ): VolumePlan | Unavailable {
   if ('error' in files) return files;
   const { memory, defaultMode = defaultFileMode } = options;
@@ -25,7 +24,7 @@ export function filesPlan(
     byPath.set(path, { ...file, path, mode: file.mode ?? defaultMode });
   }
   return {
-    source: { kind: 'files', memory, files: [...byPath.values()], mountPoints: nestedMountPoints(pod, volume.name) },
+    source: { kind: 'files', memory, files: [...byPath.values()] },
     readOnly: true,
     appliesFsGroup: true,
   };

@@ -1,5 +1,6 @@
 // projected: ConfigMaps, Secrets, pod fields and ServiceAccount tokens in one directory, kept in memory.
 
+import { volumeLimits } from '../../../limits/volumes.ts';
 import type { Pod } from '../../../objects/types.ts';
 import { defaultTokenSeconds, isApiAccessVolume } from '../../../objects/volumes.ts';
 import type { Projection, TokenProjection, VolumeSources } from '../../../objects/volumes.ts';
@@ -21,14 +22,17 @@ export const projected: VolumeType<VolumeSources['projected']> = {
   },
   plan({ sources = [], defaultMode }, context) {
     const groups: (readonly ProjectedFile[])[] = [];
+    let count = 0;
     // A pod copied into a simulated cluster brings its token volume, but finds neither keys nor a CA there.
     const staysEmpty = isApiAccessVolume(context.volume) && !context.hasTokenKeys;
     for (const source of staysEmpty ? [] : sources) {
       const files = filesOf(source, context);
       if ('error' in files) return files;
+      count += files.length;
+      if (count > volumeLimits.projectedFilesMax) return { error: `its sources have more than ${volumeLimits.projectedFilesMax} files` };
       groups.push(files);
     }
-    return filesPlan(groups.flat(), { memory: true, defaultMode }, context);
+    return filesPlan(groups.flat(), { memory: true, defaultMode });
   },
 };
 

@@ -18,7 +18,7 @@ export const secret: VolumeType<VolumeSources['secret']> = {
     validateKeyFiles(errors, source, path);
   },
   plan: ({ secretName, defaultMode, ...projection }, context) =>
-    filesPlan(secretFiles({ ...projection, name: secretName }, context), { memory: true, defaultMode }, context),
+    filesPlan(secretFiles({ ...projection, name: secretName }, context), { memory: true, defaultMode }),
 };
 
 export function secretFiles(projection: KeyProjection, { state, pod }: VolumeContext): Files {

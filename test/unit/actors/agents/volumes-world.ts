@@ -1,6 +1,7 @@
 // One node's volume manager and reclaimer, on a real state, the simulated volumes port and a simulated clock.
 
 import { SimulatedClock } from 'xstate';
+import { createClaimMeter } from '../../../../actors/agents/pod/volumes/claim-meter.ts';
 import { createReclaimer } from '../../../../actors/agents/pod/volumes/reclaimer.ts';
 import { createVolumeManager } from '../../../../actors/agents/pod/volumes/volume-manager.ts';
 import { index, peerId, term } from '../../../../cluster/ids.ts';
@@ -12,7 +13,7 @@ import { createState } from '../../../../cluster/state/state.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
 import { createSimStorage } from '../../../../sim/ports/volumes.ts';
 
-export function createVolumesWorld(ports = {}) {
+export function createVolumesWorld(ports = {}, kubelet = {}) {
   const clock = new SimulatedClock();
   const state = createState();
   const random = createRandom(1);
@@ -29,7 +30,7 @@ export function createVolumesWorld(ports = {}) {
 
   const recorder = { event: (_object, _type, reason, message) => events.push(`${reason}: ${message}`) };
   const services = {
-    self: { name: 'node-1', capacity: { cpuMilli: 2_000, memoryBytes: 2 ** 30 } },
+    self: { name: 'node-1', capacity: { cpuMilli: 2_000, memoryBytes: 2 ** 30 }, kubelet },
     clock, random, state: () => state, trace() {},
     nowMs: () => clock.now(),
     wallMs: () => Date.UTC(2026, 0, 1) + clock.now() + faults.wallSkewMs,
@@ -72,8 +73,8 @@ export function createVolumesWorld(ports = {}) {
 
   function restart() {
     for (const agent of agents) agent?.stop();
-    agents = [createVolumeManager(services, recorder), createReclaimer(services)];
-    agents[1]?.start();
+    agents = [createVolumeManager(services, recorder), createReclaimer(services), createClaimMeter(services)];
+    for (const agent of agents.slice(1)) agent?.start();
   }
 
   /** Starts a pod whose one container mounts each volume at /NAME. */

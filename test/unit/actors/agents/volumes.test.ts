@@ -2,10 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { claimProblems } from '../../../../actors/replication/claim-problems.ts';
 import { parseToken } from '../../../../cluster/api/access/jwt.ts';
 import { foundingKeys, tokenKeysResource } from '../../../../cluster/api/access/keys.ts';
+import { isUnused } from '../../../../cluster/objects/local-data.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { localDataFinalizer, localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import { createVolumesWorld } from './volumes-world.ts';
 
 const config = { name: 'config', configMap: { name: 'app' } };
@@ -17,10 +20,10 @@ const tokenVolume = (name) => ({
 const newKeys = ({ put, services }) => put(tokenKeysResource, 'service-accounts', { keys: foundingKeys(services.newUid, 0).keys }, '');
 const localOn = (node) => ({ csi: { driver: localProvisioner, volumeHandle: 'pvc-1', volumeAttributes: { node } } });
 
-function bind({ put }, spec) {
+function bind({ put }, spec, annotations = {}) {
   const claim = put(storage.claims, 'db', { spec: { volumeName: 'pv' }, status: { phase: 'Bound' } });
   const claimRef = { namespace: 'default', name: 'db', uid: claim.metadata.uid };
-  const volume = put(storage.volumes, 'pv', { metadata: { finalizers: [localDataFinalizer] }, spec: { claimRef, ...spec } }, '');
+  const volume = put(storage.volumes, 'pv', { metadata: { finalizers: [localDataFinalizer], annotations }, spec: { claimRef, ...spec } }, '');
   return { claim, volume };
 }
 
@@ -146,6 +149,82 @@ test('a claim is mounted only if its volume is its own and is on this node', () 
   const world = createVolumesWorld();
   world.put(storage.claims, 'web-tmp', { spec: {} });
   assert.match(world.startPod([{ name: 'tmp', ephemeral: {} }]).create(), 'pod is not owner');
+});
+
+const provisioned = { 'pv.kubernetes.io/provisioned-by': localProvisioner };
+
+test('a new volume is recorded before its pod starts, and is never created again', () => {
+  const world = createVolumesWorld();
+  const { volume } = bind(world, localOn('node-1'), { ...provisioned, 'shoal.dev/data': 'pending' });
+  world.faults.quorum = false;
+  const first = world.startPod([data]);
+  assert.is(first.ready, 0);
+  world.faults.quorum = true;
+  world.run(2);
+  assert.equal([first.ready, world.stored(storage.volumes, volume).metadata.annotations['shoal.dev/data']], [1, 'created']);
+
+  world.storage.files.delete('/volumes/pvc-1');
+  assert.match(first.create(), "the volume's data is missing");
+  world.restart();
+  const second = world.startPod([data], {}, 'second');
+  world.run(60);
+  assert.equal([second.ready, world.storage.files.has('/volumes/pvc-1')], [0, false]);
+  assert.match(world.events.at(-1), /^FailedMount: .* data is missing/);
+  world.storage.files.set('/volumes/pvc-1', null);
+  world.run(31);
+  assert.is(second.ready, 1);
+});
+
+test("an earlier release's volume is new only to the pod that was waiting for it", () => {
+  const volume = { metadata: { annotations: provisioned, creationTimestamp: '2026-01-02' } };
+  const pod = (creationTimestamp, containerID) => ({ metadata: { creationTimestamp }, status: { containerStatuses: [{ containerID }] } });
+  const cases = [[pod('2026-01-01'), 2], [pod('2026-01-01', 'docker://1'), 2], [pod('2026-01-03'), 2], [pod('2026-01-01'), 3]];
+  assert.equal(cases.map(([each, level]) => isUnused(volume, each, level)), [true, false, false, false]);
+});
+
+test('a claim that holds more than its size is named until it fits again', () => {
+  const world = createVolumesWorld(), state = world.services.state();
+  bind(world, { ...localOn('node-1'), capacity: { storage: '1Mi' } });
+  world.startPod([data]);
+  world.storage.files.set('/volumes/pvc-1/file', 'x'.repeat(3 * 2 ** 20));
+  for (const seconds of [31, 1]) world.run(seconds);
+  assert.match(claimProblems(state)[0].message, 'Claim default/db holds 3Mi on node-1, more than its size of 1Mi.');
+  assert.equal(list(state, resources.events).map(({ reason, involvedObject }) => [reason, involvedObject.name]), [['VolumeOverCapacity', 'db']]);
+  world.storage.files.delete('/volumes/pvc-1/file');
+  world.run(31);
+  assert.equal(claimProblems(state), []);
+});
+
+test("a pod's generated files are bounded, unless the node lifts the limits", () => {
+  const items = (count) => Array.from({ length: count }, (_, at) => ({ key: 'key', path: `copy-${at}` }));
+  const secret = (count, name = 'secret') => ({ name, secret: { secretName: 'app', items: items(count) } });
+  const small = { container: { resources: { limits: { memory: '4Mi' } } } };
+  const cases = [
+    [[secret(3)], small, undefined, null],
+    [[secret(3), secret(3, 'more')], small, undefined, 'more than its memory limit of 4Mi'],
+    [[secret(60)], {}, undefined, 'would take 42Mi, and this node allows 32Mi'],
+    [[{ name: 'config', configMap: { name: 'app', items: items(60) } }], {}, undefined, '--pod-volume-files-max'],
+    [[{ name: 'fields', downwardAPI: { items: items(9_000).map(({ path }) => ({ path, fieldRef: { fieldPath: 'metadata.name' } })) } }], {}, undefined, 'allows 32Mi'],
+    [[secret(6)], small, 0, null],
+  ];
+  for (const [volumes, spec, podVolumeFilesMax, refusal] of cases) {
+    const world = createVolumesWorld({}, { podVolumeFilesMax }), key = 'x'.repeat(700 * 1024);
+    world.put(resources.secrets, 'app', { data: { key: btoa(key) } });
+    world.put(resources.configMaps, 'app', { data: { key } });
+    assert.is(world.startPod(volumes, spec).ready, refusal === null ? 1 : 0);
+    if (refusal !== null) assert.match(world.events[0], refusal);
+  }
+});
+
+test('whatever is mounted inside a volume of files gets a mount point there', () => {
+  const world = createVolumesWorld();
+  world.put(resources.configMaps, 'app', { data: { key: 'value' } });
+  const volumeMounts = [
+    { name: 'config', mountPath: '/c' }, { name: 'scratch', mountPath: '/c/d', subPath: 'd' }, { name: 'scratch', mountPath: '/c/e/f' },
+    { name: 'config', mountPath: '/c/d/key', subPath: 'key' }, { name: 'scratch', mountPath: '/cc' },
+  ];
+  world.startPod([config, scratch], { container: { volumeMounts } }).create();
+  assert.equal(world.calls.filter(({ call }) => call === 'mount-point').map(({ path }) => path).sort(), ['d', 'e/f']);
 });
 
 test('the sweep removes what a failed tear-down or an earlier run left', () => {

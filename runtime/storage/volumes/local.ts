@@ -1,0 +1,50 @@
+// The directories of the built-in provisioner's volumes.
+
+import { mkdir, open, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { LocalSource } from '../../../cluster/ports/volumes.ts';
+import { requireDisk } from './disks.ts';
+import { ignoring, resolveExisting } from './file-tree.ts';
+import type { NodeStorage } from './node-storage.ts';
+import { createOpenDirectory } from './ownership.ts';
+import { removeTree } from './removal.ts';
+
+/** Pods that share a claim may start together. */
+const creating = new Map<string, Promise<void>>();
+
+export async function openLocalVolume(storage: NodeStorage, { handle, mustExist = false }: LocalSource): Promise<string> {
+  const path = await locate(storage, handle);
+  await requireDisk(storage, await resolveExisting(path));
+  if (!mustExist) {
+    const creation = creating.get(path) ?? createDurably(path).finally(() => creating.delete(path));
+    creating.set(path, creation);
+    await creation;
+  }
+  if ((await ignoring(['ENOENT', 'ENOTDIR'], stat(path)))?.isDirectory()) return path;
+  throw new Error(`the volume's data is missing: there is no directory ${path}. Mount the disk that holds it, or copy `
+    + `the data there. To start with an empty volume instead, run: mkdir -m 777 ${path}`);
+}
+
+/** Shoal mounts nothing in a claim's directory, so a mount there is someone else's and stops the deletion. */
+export async function deleteLocalVolume(storage: NodeStorage, handle: string): Promise<void> {
+  const path = await locate(storage, handle);
+  // Otherwise the volume would count as deleted, and its data would stay on the absent disk.
+  await requireDisk(storage, dirname(path));
+  await removeTree(storage, path);
+}
+
+/** `volumes` may be a link to another disk. */
+async function locate(storage: NodeStorage, handle: string): Promise<string> {
+  const root = storage.localPath();
+  return join(await resolveExisting(root), storage.localPath(handle).slice(root.length));
+}
+
+/** A database syncs its files, but it can't sync the directories above its mount. */
+export async function createDurably(path: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await createOpenDirectory(path);
+  for (const each of [path, dirname(path), dirname(dirname(path))]) {
+    const handle = await open(each);
+    await handle.sync().finally(() => handle.close());
+  }
+}

@@ -1,0 +1,59 @@
+// Carries out one call of the volumes port.
+
+import { basename, join } from 'node:path';
+import { unreachable } from '../../../cluster/assert.ts';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import { etcVolumeName } from '../../../cluster/objects/volume-files.ts';
+import type { VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
+import { podsLayout } from '../../host/data-layout.ts';
+import { diskUsage } from '../../host/disk-usage.ts';
+import { ownedIn } from '../../host/ownership.ts';
+import { updateEtcFile } from './etc-file.ts';
+import { usageOf } from './file-tree.ts';
+import { deleteLocalVolume } from './local.ts';
+import { createMountPoint } from './mount-point.ts';
+import type { NodeStorage } from './node-storage.ts';
+import { whileBusy } from './progress.ts';
+import { hasPodFiles, tearDownPod } from './removal.ts';
+import { createPodDirectory, setUpVolume } from './set-up.ts';
+import { prepareSubPath } from './sub-path.ts';
+
+export async function perform(storage: NodeStorage, call: VolumeCall): Promise<VolumeResult> {
+  // This comes first, because `list` finds the pod by its directory.
+  if (call.call === 'set-up' || call.call === 'write-file') await createPodDirectory(storage, call.pod);
+  switch (call.call) {
+    case 'set-up': return { path: await setUpVolume(storage, call) };
+    case 'sub-path': return { path: await prepareSubPath(storage, call) };
+    case 'write-file': return { path: await updateEtcFile(storage.podPath(call.pod, 'etc', call.name), call) };
+    case 'measure': return measure(storage, call.pod, call.names);
+    case 'measure-local': {
+      const bytes = await whileBusy(diskUsage(storage.localPath(call.handle), 'bytes', volumeLimits.measureTimeoutMs));
+      return { bytes: bytes === null ? {} : { [call.handle]: bytes } };
+    }
+    case 'list': return { pods: listPods(storage) };
+    case 'mount-point':
+      await createMountPoint(call);
+      return {};
+    case 'tear-down':
+      await tearDownPod(storage, call.pod);
+      return {};
+    case 'delete-local':
+      await deleteLocalVolume(storage, call.handle);
+      return {};
+    default: return unreachable(call);
+  }
+}
+
+export const listPods = (storage: NodeStorage): string[] =>
+  ownedIn(storage.podPath(), podsLayout).filter(hasPodFiles).map((path) => basename(path));
+
+async function measure(storage: NodeStorage, pod: string, names: readonly string[]): Promise<VolumeResult> {
+  const memory = await storage.findMemory(pod);
+  const bytes: Record<string, number> = {}, inodes: Record<string, number> = {};
+  for (const name of names) {
+    const onDisk = await usageOf(name === etcVolumeName ? storage.podPath(pod, 'etc') : storage.podPath(pod, 'volumes', name));
+    bytes[name] = onDisk.bytes + (memory === null ? 0 : (await usageOf(join(memory, name))).bytes);
+    inodes[name] = onDisk.inodes;
+  }
+  return { bytes, inodes };
+}

@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export { provisionedByAnnotation } from '../../../../../../../cluster/objects/local-data.ts';
