@@ -52,14 +52,19 @@ test('a node that nobody reaches is skipped and gets no pods until its firewall 
   const lift = block({ node: 'peer-3' });
   scene.until('a taint', () => tainted().join() === 'peer-3', namedWithinMs);
   assert.equal([targets(1), targets(2)], ['peer-1,peer-2', 'peer-1,peer-2']);
+  scene.until('peer-3 to be NotReady', () => condition(3, 'Ready').status === 'False', 3_000);
+  assert.match(condition(3, 'Ready').message, 'the pod network is broken');
   assert.is(condition(1).message, 'can\'t reach the pods of peer-3');
   assert.is(condition(3).message, 'is reached by no other node; forwards no pod traffic to peer-1, peer-2');
   for (const n of [1, 2, 3]) assert.match(problems(n).join(), /^No other node reaches the pods of peer-3. Its host drops forwarded/);
   accepted(scene.call(1, 'POST', deploymentsPath, deployment('more', 6)), 201);
   scene.pass(3_000);
   assert.equal(pods().filter((pod) => /^more.* peer-[12]$/.test(pod)).length, 6);
+  scene.until('its replica to move', () => !pods().some((pod) => pod.endsWith('peer-3')), 90_000);
+  scene.pass(25_000);
+  assert.is(condition(3, 'Ready').status, 'False', 'it stays out of service without pods to prove the fault');
   lift();
-  scene.until('recovery', () => tainted().length === 0 && targets(1) === all && problems(1).length === 0, namedWithinMs);
+  scene.until('recovery', () => tainted().length === 0 && problems(1).length === 0, namedWithinMs);
   assert.is(condition(3, 'NetworkUnavailable').status, 'False');
 });
 

@@ -98,6 +98,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     stop() {
       if (timer !== null) services.clock.clearTimeout(timer);
     },
+    finding: () => (standing?.state === 'failed' ? { check: 'network', detail: 'no other node reaches its pods' } : null),
     unreachable: () => skipped,
     report: () => standing?.report ?? null,
     families: () => (standing === null ? [] : [
