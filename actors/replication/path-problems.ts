@@ -20,7 +20,7 @@ export function withPathProblems(status: PeerStatus, state: State, own: PathRepo
     const node = nodeOf(state, name), report = (name === status.name ? own : null) ?? (node && reportOf(node));
     return report === null ? [] : [[name, report] as const];
   }));
-  return { ...status, problems: [...pathProblems(reports), ...status.problems] };
+  return { ...status, probesPaths: own !== null, problems: [...pathProblems(reports), ...status.problems] };
 }
 
 export function pathProblems(reports: ReadonlyMap<string, PathReport>): Problem[] {

@@ -6,12 +6,13 @@ import { checksIn, fixes } from '../../cluster/objects/node-checks.ts';
 import type { DuplicateMember } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { claimProblems } from './claim-problems.ts';
+import { addressProblems } from './address-problems.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath';
+    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress';
   readonly message: string;
 }
 
@@ -21,6 +22,7 @@ export function problemsOf(
   const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return [
     ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
+    ...addressProblems(state, sorted),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
     ...claimProblems(state),

@@ -52,6 +52,8 @@ export interface PeerStatus {
   readonly survives: number;
   readonly members: readonly MemberStatus[];
   readonly problems: readonly Problem[];
+  /** Whether this peer probes the pod network. Absent before release 0.3.0. */
+  readonly probesPaths?: boolean;
   /** Absent in answers of release 0.1.0. */
   readonly upgrade?: UpgradeStatus;
   /** Null where nobody counts. */

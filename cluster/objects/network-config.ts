@@ -26,6 +26,7 @@ export const defaultNetworkConfig: NetworkConfig = {
 
 const metadata = { namespace: 'kube-system', name: 'shoal-network' };
 export const networkConfigKey = objectKey(resources.configMaps, metadata.namespace, metadata.name);
+export const networkConfigPath = `/api/v1/namespaces/${metadata.namespace}/configmaps/${metadata.name}`;
 
 export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | null {
   if (stored === null) return null;

@@ -13,6 +13,8 @@ import { createNetwork } from '../replication/libp2p.ts';
 import { hostOf } from '../replication/libp2p/addresses.ts';
 import { peerPortDefault } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
+import { createLog } from '../host/logging.ts';
+import { checkReachable } from './reachable.ts';
 
 /** The peer port doesn't begin with a TLS handshake, so a port that completes one is the wrong port. */
 export async function refuseApiPort(address: string): Promise<void> {
@@ -25,6 +27,13 @@ export async function refuseApiPort(address: string): Promise<void> {
   if (!isHttps) return;
   throw new Error(`${address} is the API's port; peers listen on ${peerPortDefault} by default, `
     + `so try ${address.replace(/\d+$/, String(peerPortDefault))}`);
+}
+
+/** Throws if the members surely can't reach this machine at its node address, and warns if they may not. */
+export async function refuseUnreachable(member: string, settings: Settings): Promise<void> {
+  const finding = await checkReachable(member, settings), text = `${finding?.message}; ${finding?.fix}`;
+  if (finding?.status === 'fail') throw new Error(text);
+  if (finding?.status === 'warn') createLog(settings.name, settings)(`warning: ${text}`);
 }
 
 /** Whether the peer at `address` is a fellow member that has gone on without this one, through `shoal recover`. */

@@ -28,7 +28,8 @@ const checkMs = 2_000;
 
 /** `stored` is null at the first start. A node keeps its address for as long as the host has it. */
 export async function chooseAddress(stored: NodeAddress | null, request: AddressRequest): Promise<NodeAddress> {
-  const { given } = request;
+  // Earlier releases stored 0.0.0.0 if it was given.
+  const given = (request.given ?? stored?.hostIP) === '0.0.0.0' ? 'auto' : request.given;
   if (given !== undefined && given !== 'auto') {
     const wasLocal = stored?.hostIP === given && stored.hostIPSource === 'given';
     return { hostIP: given, hostIPSource: wasLocal || await isOwnAddress(given) ? 'given' : 'external' };

@@ -33,6 +33,11 @@ export function between(text: string, min: number, max: number): number {
 /** The certificates, the kubeconfig and the routes of Services know a node by an IPv4 address. */
 export function nodeAddress(text: string): string {
   if (!isIPv4(text) && text !== 'auto') throw new WrongCall('Expected an IPv4 address, or "auto".');
+  if (text === '0.0.0.0') return 'auto';
+  const first = Number.parseInt(text, 10);
+  if (first === 0 || (first >= 224 && first < 240) || text === '255.255.255.255') {
+    throw new WrongCall('No machine can have this address. Give the one at which the others reach this node, or "auto".');
+  }
   return text;
 }
 

@@ -11,8 +11,9 @@ import { findingsOf, formatFindings, hasFailures } from '../admin/doctor/finding
 import type { Finding } from '../admin/doctor/finding.ts';
 import { checkFirewall } from '../admin/doctor/firewall.ts';
 import { localHost } from '../admin/doctor/host.ts';
+import { checkPathMtu, checkPaths, podRangeOf } from '../admin/doctor/pod-network.ts';
 import { checkCgroups, checkClock, checkModules, checkTools } from '../admin/doctor/system.ts';
-import { initialNetworkConfig } from '../peer/network-settings.ts';
+import { checkReachable } from '../admin/reachable.ts';
 import { hostOf } from '../replication/libp2p/addresses.ts';
 import { isLinuxRoot } from '../host/command.ts';
 import { readSettings } from '../peer/settings.ts';
@@ -24,16 +25,24 @@ import type { StartFlags } from './start.ts';
 
 export async function doctor(member: string | undefined, flags: StartFlags & { readonly output: string }): Promise<void> {
   const dir = resolve(flags.dir);
-  const findings = await examine(dir, await merged({ ...flags, dir }, null), member), ok = !hasFailures(findings);
+  // As in `shoal join`, the way to the member decides this node's address.
+  const settings = await merged({ ...flags, dir, ...member === undefined ? {} : { peer: [member] } }, null);
+  const findings = [...await examine(dir, settings, member), ...await checkPaths(dir)];
+  // `shoal join` makes this check itself. It needs the peer's port, so it runs after the check of the ports.
+  const address = member === undefined ? null : await checkReachable(member, settings);
+  if (address !== null) findings.push(address);
+  const ok = !hasFailures(findings);
   console.log(flags.output === 'json' ? JSON.stringify({ ok, checks: findings }, null, 2) : formatFindings(findings));
   process.exitCode = ok ? 0 : 1;
 }
 
 export async function examine(dir: string, settings: Settings, member: string | undefined): Promise<Finding[]> {
   const tcpPorts = [portOf(settings.listen), settings.apiPort];
+  const podRange = await podRangeOf(dir, settings, member !== undefined);
   const network = isLinuxRoot() ? [
     checkTools(localHost), checkModules(localHost),
-    checkFirewall(localHost, { tcpPorts, podRange: initialNetworkConfig(dir, settings).clusterCIDR }),
+    checkFirewall(localHost, { tcpPorts, podRange }),
+    member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
   ] : [
     findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo'),
   ];

@@ -24,7 +24,7 @@ import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
 import { policySetting } from '../peer/scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
-import { refuseApiPort, wasGivenUp } from '../admin/join-checks.ts';
+import { refuseApiPort, refuseUnreachable, wasGivenUp } from '../admin/join-checks.ts';
 import { chooseAddress, watchAddress } from '../admin/node-address.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { removePods } from '../admin/remove-pods.ts';
@@ -83,6 +83,7 @@ export async function prepareJoin(address: string, flags: StartFlags & { readonl
   const settings = await merged(flags, { address, token: flags.token });
   refuseForeignFiles(flags.dir, settings);
   await refuseApiPort(address);
+  if (settings.membership !== 'member') await refuseUnreachable(address, settings);
   const isGivenUp = settings.membership === 'member' && await wasGivenUp(flags.dir, settings, address);
   const membership = isGivenUp ? 'given-up' : settings.membership;
   if (membership === 'none' || membership === 'member') return settings;
@@ -126,6 +127,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
     join: through ?? known.join,
     membership: known.membership,
+    podRange: known.podRange,
     schedulerPolicy: policySetting(flags.schedulerPolicy) ?? known.schedulerPolicy,
     backup: await backupSettings(flags, known.backup),
     audit: auditOf(flags, known.audit),

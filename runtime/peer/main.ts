@@ -23,7 +23,7 @@ import { advertised } from '../host/interfaces.ts';
 import { atLevel } from '../host/logging.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
-import { initialNetworkConfig, openTraffic } from './network-settings.ts';
+import { initialNetworkConfig, openTraffic, storedPodRange } from './network-settings.ts';
 import { countBuffersWithHeap, releaseStartupMemory } from '../host/node-flags.ts';
 import { processFigures } from '../host/process-figures.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -149,8 +149,9 @@ export async function startPeer(dir: string, given: Settings,
     ended.resolve(event.reason);
   };
   const become = (membership: Membership): void => {
-    if (membership !== settings.membership || settings.join !== null) {
-      writeSettings(dir, { ...settings, join: null, membership });
+    const podRange = storedPodRange(peer.state()) ?? settings.podRange;
+    if (membership !== settings.membership || settings.join !== null || podRange !== settings.podRange) {
+      writeSettings(dir, { ...settings, join: null, membership, podRange });
     }
   };
   releaseStartupMemory();

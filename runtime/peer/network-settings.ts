@@ -1,8 +1,11 @@
 // Turns a peer's settings into what its pod network needs.
 
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig } from '../../cluster/objects/network-config.ts';
+import { defaultNetworkConfig, networkConfigKey } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import type { ConfigMap } from '../../cluster/objects/types.ts';
+import { get } from '../../cluster/state/query.ts';
+import type { State } from '../../cluster/state/state.ts';
 import { probeEngineReach } from '../engines/containers.ts';
 import { chooseClusterCidr } from '../network/podnetwork/cluster-cidr.ts';
 import { readRoutes } from '../network/podnetwork/host.ts';
@@ -16,6 +19,8 @@ export async function openTraffic(settings: Settings, owner: string, log: (line:
   const reservedPorts = [apiPort, Number(listen.split(':').at(-1))];
   return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
 }
+
+export const storedPodRange = (state: State): string | undefined => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'];
 
 /** The settings that this peer stores if it comes to lead a cluster that has none. */
 export function initialNetworkConfig(dir: string, { hostIP, network }: Settings): NetworkConfig {

@@ -29,6 +29,8 @@ export interface Settings extends LogSettings {
   readonly apiPort: number;
   /** Used if this peer leads a cluster that has no network settings yet. */
   readonly network?: Partial<NetworkConfig>;
+  /** The cluster's pod range as of the last start, for `shoal doctor` while the peer is stopped. */
+  readonly podRange?: string | undefined;
   /** Further DNS names and IP addresses for the API's certificate. */
   readonly tlsSans?: readonly string[];
   readonly runtime: RuntimeChoice;

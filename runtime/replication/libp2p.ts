@@ -14,6 +14,8 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
 import type { NetworkEvent, NetworkPort, NetworkStats } from '../../cluster/ports.ts';
+import { answerCallBack, callBackProtocol, requestCallBack } from './libp2p/call-back.ts';
+import type { CallBackReply } from './libp2p/call-back.ts';
 import { channel } from './libp2p/channel.ts';
 import { formatAddress, parseAddress, parseListenAddress, reachable } from './libp2p/addresses.ts';
 import { carriesFeed, createFeed } from './libp2p/feed.ts';
@@ -52,6 +54,8 @@ type Components = Parameters<typeof createFeed>[0]['components'] & { readonly tr
 export type Network = NetworkPort & {
   readonly peerId: PeerId;
   stats(): NetworkStats;
+  /** Asks the member at this address to connect to a port of this machine. Null if it doesn't answer. */
+  askToCallBack(address: string, port: number): Promise<CallBackReply | null>;
   close(): Promise<void>;
 };
 
@@ -128,6 +132,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   await node().handle(peerProtocol, async (stream, connection) => {
     if (await accepts(stream, connection)) members.streamOpened(stream, connection);
   }, streamsPerProtocol);
+  await node().handle(callBackProtocol, answerCallBack);
   await node().handle(instanceProtocol, async (stream, connection) => {
     if (requireMember(stream, connection)) await instances.answer(stream);
   });
@@ -164,6 +169,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
         tell({ type: 'dialled', address, peer: null, error: `${address}: ${reason}` });
       });
     },
+    askToCallBack: (address, port) => dial(node(), address).then((connection) => requestCallBack(connection, port), () => null),
     sendJoin: (to, frame) => strangers.send(to, frame),
     stats: () => ({ ...counters, connections: node().getConnections().length }),
     async close() {

@@ -5,11 +5,10 @@
 // answer, so a restart is never mistaken for a copy.
 
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import type { DuplicateMember } from '../../../cluster/ports.ts';
-import { createFrameReader, joinFrames } from './frames.ts';
+import { exchange, read, write } from './json-exchange.ts';
 import { idOf } from './members.ts';
 import type { Connection, RemotePeer, Stream } from './types.ts';
 
@@ -46,7 +45,7 @@ export function createInstances(options: InstancesOptions): Instances {
   }
 
   async function identify(connection: Connection): Promise<{ connection: Connection; instance: Instance }[]> {
-    const instance = await exchange(connection, {});
+    const instance = await ask(connection, {});
     if (!isInstance(instance)) return [];
     runs.set(connection, instance.run);
     return [{ connection, instance }];
@@ -62,7 +61,7 @@ export function createInstances(options: InstancesOptions): Instances {
       for (const copy of answers.filter(({ instance }) => instance.run !== oldest.instance.run)) {
         const verdict = { kept: oldest.instance, refused: copy.instance };
         record(idOf(peer), verdict);
-        await Promise.all([exchange(oldest.connection, verdict), exchange(copy.connection, verdict)]);
+        await Promise.all([ask(oldest.connection, verdict), ask(copy.connection, verdict)]);
         copy.connection.abort(new Error('another process already has this identity'));
       }
     },
@@ -83,36 +82,8 @@ export function createInstances(options: InstancesOptions): Instances {
   };
 }
 
-/** Returns null if the other end is dead, slow, or of a release without this protocol. */
-async function exchange(connection: Connection, request: object): Promise<unknown> {
-  const signal = AbortSignal.timeout(connectionLimits.instanceReplyMs);
-  let stream: Stream | undefined;
-  try {
-    stream = await connection.newStream(instanceProtocol, { signal });
-    write(stream, request);
-    const reply = await read(stream, signal);
-    await stream.close({ signal });
-    return reply;
-  } catch {
-    stream?.abort(new Error('no reply'));
-    return null;
-  }
-}
-
-function write(stream: Stream, message: object): void {
-  stream.send(joinFrames([Buffer.from(JSON.stringify(message))]));
-}
-
-async function read(stream: Stream, signal: AbortSignal): Promise<unknown> {
-  signal.throwIfAborted();
-  const frame = Promise.withResolvers<Uint8Array>();
-  const reader = createFrameReader(connectionLimits.instanceMessageBytesMax, frame.resolve);
-  void once(signal, 'abort').then(() => frame.reject(signal.reason));
-  stream.addEventListener('message', ({ data }) => {
-    if (!reader.take(data.subarray())) frame.reject(new Error('message too long'));
-  });
-  return JSON.parse(Buffer.from(await frame.promise).toString());
-}
+const ask = (connection: Connection, request: object): Promise<unknown> =>
+  exchange(connection, instanceProtocol, request, connectionLimits.instanceReplyMs);
 
 function isInstance(value: unknown): value is Instance {
   const { run, uptimeMs, address } = (value ?? {}) as Partial<Instance>;

@@ -1,6 +1,6 @@
-// The door: connections with peers that are no members. A stranger may speak the join protocol and nothing
-// else, not for long, and few at a time. What always holds: nothing but join frames, which the core decides
-// on, is ever sent to a stranger; a stranger that says nothing, or opens another protocol, is closed.
+// The door: connections with peers that are no members. A stranger may speak the join protocol and ask to be
+// called back (call-back.ts), not for long, and few at a time. It is sent nothing else, and the core decides on the
+// join frames. A stranger that says nothing, or opens another protocol, is closed.
 
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';

@@ -1,0 +1,66 @@
+// Checks of the pod network that depend on the cluster: its range, its broken paths, and the MTU.
+
+import type { PeerStatus } from '../../../actors/replication/status.ts';
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { defaultNetworkConfig, networkConfigPath } from '../../../cluster/objects/network-config.ts';
+import type { ConfigMap } from '../../../cluster/objects/types.ts';
+import { openLocalClient } from '../../client/requests.ts';
+import { deviceOf } from '../../host/interfaces.ts';
+import { vxlanOverhead } from '../../network/podnetwork/topology.ts';
+import { initialNetworkConfig } from '../../peer/network-settings.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { runningPeer } from '../pid.ts';
+import { findingsOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import type { Host } from './host.ts';
+
+/** A member's is its cluster's. A machine that is about to join can only assume the default. */
+export async function podRangeOf(dir: string, settings: Settings, joins: boolean): Promise<string> {
+  const isMember = settings.membership === 'member';
+  const stored = await askPeer<ConfigMap>(dir, `${networkConfigPath}?resourceVersion=0`);
+  const known = stored?.data?.['clusterCIDR'] ?? (isMember ? settings.podRange : undefined) ?? settings.network?.clusterCIDR;
+  return known ?? (isMember || joins ? defaultNetworkConfig : initialNetworkConfig(dir, settings)).clusterCIDR;
+}
+
+/** What the probes of the running peer and the other nodes have found. They include packets of the pods' MTU. */
+export async function checkPaths(dir: string): Promise<Finding[]> {
+  const { ok, warn } = findingsOf('paths');
+  const status = await askPeer<PeerStatus>(dir, '/shoal/v1/status');
+  if (status?.probesPaths !== true) return [];
+  const broken = status.problems.filter(({ reason }) => reason === 'BrokenPath').map(({ message }) => {
+    const [problem = '', ...fix] = message.split('. ');
+    return warn(problem, fix.join('. '));
+  });
+  return broken.length > 0 ? broken : [ok('no node reports a broken path, or one too narrow for the pods\' MTU')];
+}
+
+/** Measures the path to a member with `ping`. There is no finding if that is missing, or gets no answer at all. */
+export async function checkPathMtu(host: Host, member: string, hostIP: string): Promise<Finding[]> {
+  const link = isLoopback(hostIP) ? null : await host.run('ip', '-oneline', 'link', 'show', 'dev', deviceOf(hostIP) ?? '');
+  const mtu = / mtu (\d+) /.exec(link ?? '')?.[1];
+  if (mtu === undefined) return [];
+  const linkMtu = Math.min(Number(mtu), podNetworkLimits.mtuMax);
+  const { ok, warn } = findingsOf('mtu'), icmpHeaderBytes = 28;
+  const passes = async (bytes: number): Promise<boolean> => await host.run('ping', '-4', '-n', '-M', 'do', '-c', '2', '-i', '0.2',
+    '-W', '1', '-s', String(bytes - icmpHeaderBytes), '--', member) !== null;
+  if (await passes(linkMtu)) return [ok(`packets of ${linkMtu} bytes reach ${member}`)];
+  let low: number = podNetworkLimits.mtuMin + vxlanOverhead, high = linkMtu;
+  if (!await passes(low)) return [];
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2);
+    if (await passes(middle)) low = middle;
+    else high = middle;
+  }
+  return [warn(`the path to ${member} carries packets of ${low} bytes, and this machine's interface has an MTU of ${linkMtu}`,
+    `set \`mtu: "${low - vxlanOverhead}"\` or less in the ConfigMap kube-system/shoal-network`)];
+}
+
+/** Null unless the peer in `dir` runs and answers. */
+async function askPeer<Answer>(dir: string, path: string): Promise<Answer | null> {
+  try {
+    return runningPeer(dir) === null ? null : await openLocalClient(dir).json<Answer>('GET', path);
+  } catch {
+    return null;
+  }
+}
