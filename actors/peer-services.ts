@@ -10,7 +10,7 @@ import type { Replication } from './replication/replication.ts';
 import type { ActorClock, HostServices, PeerServices } from './services.ts';
 
 export interface ServiceSources {
-  readonly replication: Pick<Replication, 'commands' | 'gossip'>;
+  readonly replication: Pick<Replication, 'commands' | 'gossip' | 'isFlapping'>;
   readonly membership: Pick<Membership, 'has'>;
   readonly runtime: Pick<RuntimeCalls, 'call'> & Partial<Pick<RuntimeCalls, 'cancel'>>;
   readonly host: HostServices;
@@ -40,6 +40,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     usage: sources.usage,
     traffic: (routes) => core.ports.traffic.apply(routes),
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
+    isFlapping: replication.isFlapping,
     trace: core.trace,
     schedulingPolicy: config.schedulingPolicy,
   };

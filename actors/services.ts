@@ -86,6 +86,8 @@ export interface PeerServices {
   /** What gossip knows of a member; a `stranger` is none by the log: it was taken out, or never let in. */
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null;
     readonly stranger?: boolean };
+  /** Whether the member's latest absence followed closely on a brief one. */
+  isFlapping?(peer: PeerId): boolean;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;

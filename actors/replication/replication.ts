@@ -20,6 +20,7 @@ import { createCommands } from './commands.ts';
 import type { Commands } from './commands.ts';
 import { committedFact, createConsensus, joinedFact } from './consensus.ts';
 import type { Consensus, RoleView } from './consensus.ts';
+import { createFlapTracker } from './flaps.ts';
 import { createLagTracker } from './lag.ts';
 import { createProgress } from './progress.ts';
 import type { Progress } from './progress.ts';
@@ -63,6 +64,7 @@ export interface Replication {
   /** How old the state may be; null if it hasn't been current since this peer started. */
   ageMs(): number | null;
   hasLeader(): boolean;
+  isFlapping(peer: PeerId): boolean;
   unreachableVoters(): string[];
   status(phase: string): PeerStatus;
 }
@@ -106,6 +108,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
 
   const timeline = createTimeline(core);
   const lag = createLagTracker();
+  const flaps = createFlapTracker();
   const consensus = createConsensus(core, recovery.log, {
     send,
     committed(entries, applied) {
@@ -132,6 +135,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     send,
     liveness(peer, status) {
       timeline.liveness(peer, status);
+      flaps.liveness(peer, status, core.now());
       reviewTarget();
       hooks.membership().liveness(peer);
       hooks.liveness(peer);
@@ -259,6 +263,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     log: consensus, gossip: spread, commands, progress, timeline, heardFrom, confirmed,
     reads: { ...reads, read: progress.read },
     ageMs: progress.ageMs,
+    isFlapping: flaps.isFlapping,
     hasLeader: () => target !== null,
     start() {
       // The log must know when this peer joined before it reports any configuration.
@@ -273,6 +278,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     },
     setMembers(members) {
       lag.retain(members);
+      flaps.retain(members);
       timeline.members(members);
       spread.members(members);
       reviewTarget();

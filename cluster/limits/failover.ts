@@ -5,6 +5,16 @@ export const failoverLimits = {
   replicaTolerationSeconds: 5,
   /** Default time for a node that is expected back: enough for an upgrade or an ordinary reboot. */
   restartGraceSeconds: 120,
+  /** Time for a node that fails a check of its own, other than the engine's: enough to ride out a disk that hiccups. */
+  failedCheckGraceSeconds: 30,
+  /** A link that flaps is back within this time. Evictions that would break a disruption budget wait as long. */
+  briefOutageSeconds: 20,
+  /** A node flaps if it fails again within this time of returning from a brief outage. */
+  flapMemoryMs: 30_000,
+  /** How soon the leader looks again at an eviction that waits for a replacement to be ready. */
+  budgetRetryMs: 1_000,
+  /** A new leader ignores reports of a lost log for this long: they date from before its election. */
+  electionSettleMs: 5_000,
   /** A stopping peer waits this long for its notice to commit. Without a quorum it never would. */
   restartNoticeMs: 1_000,
   /** Pause before a notice is written again after a conflict or without a leader. */

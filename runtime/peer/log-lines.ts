@@ -15,7 +15,7 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   ...consensusLines,
   ...pathLines,
   'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
-  'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready again after ${seconds} s`],
+  'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready after ${seconds} s`],
   'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],
 };
 

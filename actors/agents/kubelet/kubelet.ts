@@ -242,6 +242,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
     if (!adopted) return;
     for (const change of ofPods.get(nodeName) ?? []) podChanged(change);
     if (ofPods.has(nodeName)) resize();
+    if (isGone === false) for (const actor of pods.values()) actor.nodeChanged();
     for (const namespace of references) referenceChanged(namespace);
   }
 

@@ -47,6 +47,8 @@ export interface PodActor {
   shutDown(graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */
   referencesChanged(): void;
+  /** This node's Node object changed, which may let the pod be reported as ready again. */
+  nodeChanged(): void;
   gone(type: 'container-gone' | 'sandbox-gone', id: string): void;
   stop(): void;
 }
@@ -140,6 +142,7 @@ export function createPodActor(
       const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
       if (isWaiting) handle(() => {});
     },
+    nodeChanged: reporter.touch,
     gone(type, id) {
       const known = type === 'container-gone' ? facts.containers : facts.sandboxes;
       if (known.some(({ fact }) => fact.id === id)) send({ type, id });

@@ -5,8 +5,10 @@
 // final (Succeeded, Failed) is never changed again.
 
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import type { Pod, PodStatus } from '../../../cluster/objects/types.ts';
-import { uid as asUid } from '../../../cluster/ids.ts';
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
+import type { Node, Pod, PodStatus } from '../../../cluster/objects/types.ts';
+import { objectKey, uid as asUid } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
@@ -108,11 +110,20 @@ const allReady = (view: PodView): boolean =>
 /** Null: the state has it already, or it is final. */
 function newStatus(services: PeerServices, view: PodView, stored: Pod): PodStatus | null {
   if (isEnded(stored)) return null;
-  const status = podStatus(view, stored, {
+  const status = keepingDoubt(services, stored, podStatus(view, stored, {
     time: { nowMs: services.nowMs(), wallMs: services.wallMs() },
     hostIP: services.self.hostIP, scheme: runtimeOf(services.self.nodeInfo) ?? 'shoal',
-  });
+  }));
   return sameContent(status, stored.status) ? null : status;
+}
+
+/** The leader takes pods out of their Services while this node fails a check. Their state may be unknown here, too. */
+function keepingDoubt(services: PeerServices, stored: Pod, status: PodStatus): PodStatus {
+  const doubt = conditionOf(stored.status?.conditions, 'Ready');
+  if (doubt?.reason !== 'NodeNotReady') return status;
+  const node = get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
+  if (node === null || failedChecksOf(node).length === 0) return status;
+  return { ...status, conditions: (status.conditions ?? []).map((one) => (one.type === 'Ready' ? doubt : one)) };
 }
 
 /** The two differ in nothing but the generation that they have observed. */

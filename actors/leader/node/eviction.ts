@@ -16,6 +16,7 @@ import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
@@ -78,7 +79,9 @@ export function evict(state: State, key: string, { nowWallMs }: ReconcileContext
   if (node === null || dueMs === null) return nothing;
   if (dueMs > nowWallMs) return { steps: [], requeueAfterMs: dueMs - nowWallMs };
   const forSilence = taints.every((taint) => taint.key === taintNotReady || taint.key === taintUnreachable);
-  if (forSilence && isDisrupted(state)) return { steps: [], requeueAfterMs: limits.evictionRetryMs };
+  if (forSilence && (isDisrupted(state) || failover?.sharesFault(node) === true)) {
+    return { steps: [], requeueAfterMs: limits.evictionRetryMs };
+  }
   const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, failover);
   if (extraMs > 0) return { steps: [], requeueAfterMs: extraMs };
   const leaving = disrupted(
@@ -107,7 +110,12 @@ function extensionMs(state: State, pod: Pod, node: Node, nowWallMs: number, fail
   const explicitMs = leftMsWith(Infinity);
   if (explicitMs <= 0) return 0;
   const extendedMs = leftMsWith(failover.toleratedSeconds(pod, node));
-  return extendedMs > 0 ? extendedMs : Math.min(explicitMs, failover.holdMs(node));
+  // The reason for an extension can pass, as when a node with a dead engine loses power too.
+  if (extendedMs > 0) return Math.min(extendedMs, limits.evictionRetryMs);
+  const holdMs = failover.holdMs(node);
+  if (holdMs > 0) return Math.min(explicitMs, holdMs);
+  const budgetMs = leftMsWith(failoverLimits.briefOutageSeconds);
+  return budgetMs <= 0 || failover.fitsBudget(pod) ? 0 : Math.min(budgetMs, failoverLimits.budgetRetryMs);
 }
 
 /** When the pod has to go, in wall-clock milliseconds; null: never, as things are. */

@@ -5,12 +5,16 @@ import { objectKey, peerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isReplaceable, isRestarting } from '../../../cluster/objects/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../services.ts';
+import { createBudgetGuard } from './budget-guard.ts';
+import type { BudgetGuard } from './budget-guard.ts';
+import { areMostNodesDown, checkGraceSeconds } from './failed-checks.ts';
 import { peerIdAnnotation, readyStatus } from './lifecycle.ts';
 
 export interface Failover {
@@ -18,6 +22,9 @@ export interface Failover {
   toleratedSeconds(pod: Pod, node: Node): number;
   /** How long evictions from the node must still wait. An answer of 0 adds the node to the current batch. */
   holdMs(node: Node): number;
+  /** Whether the node fails a check while most nodes are down, or were a moment ago. No toleration runs out then. */
+  sharesFault(node: Node): boolean;
+  readonly fitsBudget: BudgetGuard;
 }
 
 export function createFailover(services: PeerServices): Failover {
@@ -25,6 +32,7 @@ export function createFailover(services: PeerServices): Failover {
   /** The start of the outage for which each node was admitted to a batch. */
   const admitted = new Map<string, string>();
   let batchStartMs = -Infinity, batchSize = 0;
+  let mostDownAtMs = -Infinity;
 
   function returnWaitMs(node: Node): number {
     const peer = node.metadata.annotations?.[peerIdAnnotation];
@@ -34,6 +42,11 @@ export function createFailover(services: PeerServices): Failover {
     if (beat === null) return electedMs + timingsOf(services.state()).restartGraceSeconds * 1000 - services.nowMs();
     // The node is back, and its taint is about to be removed or replaced.
     return status === 'alive' && (beat.ready || readyStatus(node) === 'Unknown') ? limits.evictionRetryMs : 0;
+  }
+
+  function isFlapping(node: Node): boolean {
+    const peer = node.metadata.annotations?.[peerIdAnnotation];
+    return peer !== undefined && services.isFlapping?.(peerId(peer)) === true;
   }
 
   function batchWaitMs(node: Node): number {
@@ -64,8 +77,17 @@ export function createFailover(services: PeerServices): Failover {
         tolerationSeconds,
         isReplaceable(pod) ? 0 : limits.defaultTolerationSeconds,
         isRestarting(node) ? restartGraceSeconds : 0,
+        isFlapping(node) ? failoverLimits.briefOutageSeconds : 0,
+        checkGraceSeconds(services.state(), pod, node),
       );
     },
+    sharesFault(node) {
+      if (failedChecksOf(node).length === 0) return false;
+      if (areMostNodesDown(services.state())) mostDownAtMs = services.nowMs();
+      // Nodes recover from a common fault one by one, and the last shouldn't lose its pods for being last.
+      return services.nowMs() - mostDownAtMs < failoverLimits.failedCheckGraceSeconds * 1000;
+    },
+    fitsBudget: createBudgetGuard(services),
     holdMs(node) {
       const waitMs = returnWaitMs(node);
       return waitMs > 0 ? waitMs : batchWaitMs(node);

@@ -1,15 +1,16 @@
 // Containers outlive a peer that stops for an upgrade. Marking the last ready replica of an application as not ready
 // would take it out of its Service and DNS for no gain, so after an announced stop it stays ready for a while.
 
-import { splitKey } from '../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isRestarting } from '../../../cluster/objects/outages.ts';
 import { isActive } from '../../../cluster/objects/pod-state.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/time.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import { dependents } from '../../../cluster/state/query.ts';
+import { dependents, get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 /** How much longer the last replicas on this silent node stay ready. */
@@ -24,6 +25,8 @@ export function hasReadyReplicaElsewhere(state: State, pod: Pod): boolean {
   return dependents(state, controllerOf(pod)?.uid ?? '').some(({ key, object }) => {
     if (splitKey(key).resource !== resources.pods) return false;
     const other = object as Pod;
-    return other.spec.nodeName !== pod.spec.nodeName && isActive(other) && isReady(other);
+    if (other.spec.nodeName === pod.spec.nodeName || !isActive(other) || !isReady(other)) return false;
+    const node = get<Node>(state, objectKey(resources.nodes, '', other.spec.nodeName ?? ''));
+    return node === null || failedChecksOf(node).length === 0;
   });
 }

@@ -6,6 +6,7 @@
 // keep the old deadline.
 
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
+import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
 import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import { updateOp, resources } from '../../../cluster/objects/objects.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
@@ -156,7 +157,7 @@ export function lifecycleSteps(
   if (next !== node) {
     steps.push({ ops: [updateOp(resources.nodes, node, next)], notes: notesFor(node, next) });
   }
-  if (readyStatus(next) !== 'Unknown') return steps;
+  if (readyStatus(next) !== 'Unknown' && failedChecksOf(next).length === 0) return steps;
   const stale = pods.filter((pod) => isReady(pod) && !isEnded(pod));
   for (let at = 0; at < stale.length; at += limits.podsPerCommandMax) {
     const some = stale.slice(at, at + limits.podsPerCommandMax);

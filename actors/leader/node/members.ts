@@ -3,6 +3,9 @@
 // the term.
 
 import type { Beat, Liveness } from '../../../cluster/protocol/gossip.ts';
+import { limits } from '../../../cluster/limits.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
+import { checksIn, failedChecksOf } from '../../../cluster/objects/node-checks.ts';
 import { deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';
@@ -17,6 +20,8 @@ import { createRecorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
 import type { RootActor } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
+import { podsInDoubt } from './failed-checks.ts';
+import { logFailure } from './failure-log.ts';
 import { hasReadyReplicaElsewhere, trustedForMs } from './last-replicas.ts';
 import { lifecycleSteps, peerIdAnnotation, readyStatus } from './lifecycle.ts';
 import { nodeMachine } from './machine.ts';
@@ -108,6 +113,7 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
         else watch(object as Node);
       }
       for (const change of changes) {
+        logFailure(services, change);
         const one = watched.get(change.object.metadata.name);
         if (one?.peer === null && isRenewal(change)) one.actor.send({ type: 'renewed' });
       }
@@ -140,6 +146,7 @@ function lifecycleController(
   services: PeerServices,
   phaseOf: (name: string) => NodePhase | null,
 ): ControllerDefinition {
+  const settledMs = services.nowMs() + failoverLimits.electionSettleMs;
   return {
     name: 'node-lifecycle',
     component: 'node-controller',
@@ -153,6 +160,13 @@ function lifecycleController(
       const peer = peerOf(node), known = peer === null ? null : services.liveness(peer);
       if (known?.stranger === true) return { steps: [{ ops: [deleteOp(resources.nodes, node)] }] };
       const beat: Beat | null = known?.beat ?? null;
+      if (phase === 'ready' && beat !== null) {
+        const isOldNews = services.nowMs() < settledMs && checksIn(beat.reason).join() === 'log';
+        if (isOldNews) return { steps: lifecycleSteps(node, [], phase, null, nowWallMs), requeueAfterMs: settledMs - services.nowMs() };
+        const steps = lifecycleSteps(node, podsInDoubt(state, node), phase, beat, nowWallMs);
+        // A pod can be spared once its replacement elsewhere is ready.
+        return failedChecksOf(node).length === 0 ? { steps } : { steps, requeueAfterMs: limits.evictionRetryMs };
+      }
       const pods = phase === 'unreachable' || phase === 'lost' ? podsOnNode(state, node.metadata.name) : [];
       const trustedMs = pods.length === 0 ? 0 : trustedForMs(node, nowWallMs);
       const doubted = trustedMs === 0 ? pods : pods.filter((pod) => hasReadyReplicaElsewhere(state, pod));
