@@ -46,7 +46,8 @@ function ofMember(state: State, member: MemberStatus, livenessOf: LivenessOf): P
   if (failed.length > 0) {
     // A peer with a failing disk soon loses the log too, which needs no fix of its own.
     const causes = failed.includes('disk') ? failed.filter((check) => check !== 'log') : failed;
-    return { reason: 'NotReady', message: `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}` };
+    const message = `${name} is not ready: ${beat?.reason}. ${causes.map((check) => fixes[check]).join(' ')}`;
+    return { reason: member.voter && !member.keepsUp ? 'Behind' : 'NotReady', message };
   }
   if (member.voter && !member.keepsUp) {
     const message = `${name} is not known to be up to date, so it is not counted. `
