@@ -182,6 +182,8 @@ export interface ContainerFact {
   readonly message: string;
   /** What is in force now. Without it, the container can't be resized. */
   readonly resources?: ContainerResources;
+  /** The node has no cgroup controller for these, so `resources` will never show what was asked for. */
+  readonly unenforced?: readonly ('cpu' | 'memory')[];
 }
 
 export interface LogOptions {

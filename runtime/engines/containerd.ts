@@ -51,9 +51,9 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
     if (!closing.signal.aborted) options.deliver(event);
   };
 
-  async function perform(call: RuntimeCall): Promise<Done> {
+  async function perform(call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
     switch (call.call) {
-      case 'pull': return { value: await pullAndRecord(images, call.image, call.credentials) };
+      case 'pull': return { value: await pullAndRecord(images, call.image, call.credentials, signal) };
       case 'image': return { value: (await findImage(cri, call.image))?.id ?? '' };
       case 'list-images': return { value: '', images: await removableImages(images) };
       case 'remove-image': return removeImage(images, call.id).then(() => ({ value: call.id }));

@@ -17,6 +17,7 @@ import { containerdPrefix, usesContainerd } from './choice.ts';
 import { label } from './shared/labels.ts';
 import { atLevel } from '../host/logging.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
+import { hostCgroups } from './shared/host-cgroups.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -74,6 +75,10 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
   // A peer that has run pods starts in any case, because the cluster may need its vote.
   if (options.engine === null && problems.length > 0) throw new Error(problems.join('\n'));
   for (const problem of problems) log(`warning: ${problem}`);
+  const { missing } = hostCgroups();
+  if (missing.length > 0) {
+    log(`warning: this host has no cgroup controller for ${missing.join(', ')}, so such limits are not enforced; see \`shoal doctor\``);
+  }
   const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
   if (version !== null) log(`containers run in containerd ${version}`);
   const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null });

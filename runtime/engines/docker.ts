@@ -16,13 +16,13 @@ import { messageOf, statusOf } from './shared/errors.ts';
 import { label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
-import { dockerImages, imageId, load } from './docker/images.ts';
+import { dockerImages, imageId, load, repoDigestsOf } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
 import { ConfigProblem } from './shared/non-root.ts';
 import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
-import { bindMount } from './docker/mounts.ts';
+import { mountConfig } from './docker/mounts.ts';
 import { openFileLimits } from './docker/open-files.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
@@ -38,6 +38,9 @@ import { openPulledImages } from './images/pulled-images.ts';
 import { createEnginePort } from './shared/engine-port.ts';
 import type { Done } from './shared/engine-port.ts';
 import type { OwnImages } from './images/own-images.ts';
+import { featuresOf, forgetFeatures } from './docker/features.ts';
+import { setOomGroup } from './docker/oom-group.ts';
+import { imageRef } from './images/image-ref.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -80,12 +83,15 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const machine: Machine = {
     docker, owner, hostIP, messages, network, store: dockerImages(docker), pulled: openPulledImages(options.dir),
   };
-  const watch = watchEngine(machine, options.deliver);
+  const watch = watchEngine(machine, (event) => {
+    if (event.type === 'runtime-health') forgetFeatures(docker);
+    options.deliver(event);
+  });
   let closed = false;
   const deliver = (event: ContainersEvent): void => { if (!closed) options.deliver(event); };
   const { closeStreams, ...port } = createEnginePort({
     deliver, asFailure,
-    perform: (call) => perform(machine, call),
+    perform: (call, signal) => perform(machine, call, signal),
     openLog: (id, ...reader) => openDockerLog(docker.getContainer(id), ...reader),
     flows: createDockerFlows(docker, deliver, options.reachesPods),
   });
@@ -114,10 +120,10 @@ interface Machine extends OwnImages {
   readonly network: SandboxNetwork | null;
 }
 
-async function perform(machine: Machine, call: RuntimeCall): Promise<Done> {
+async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
   const { docker } = machine;
   switch (call.call) {
-    case 'pull': return { value: await pullAndRecord(machine, call.image, call.credentials) };
+    case 'pull': return { value: await pullAndRecord(machine, call.image, call.credentials, signal) };
     case 'image': return { value: await imageId(docker, call.image) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
@@ -144,7 +150,11 @@ async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done>
 
 async function createContainer({ docker, owner, messages, pulled }: Machine, spec: ContainerSpec): Promise<Done> {
   const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
-  const mount = messages.mount(name, spec);
+  const message = messages.mount(name, spec);
+  const mounts = [...spec.mounts ?? [], ...message === null ? [] : [
+    { source: message.Source, target: message.Target, readOnly: false, relabel: true } as const,
+  ]];
+  const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, spec.image)]);
   const { user, ...confined } = await confinement(docker, spec);
   const sandbox = spec.usesSandboxHandler ? await docker.getContainer(spec.sandbox).inspect() : null;
   pulled.used(spec.image);
@@ -161,6 +171,8 @@ async function createContainer({ docker, owner, messages, pulled }: Machine, spe
     Labels: {
       ...podLabels(owner, 'container', spec.pod, spec.attempt),
       [label.container]: spec.name, [label.sandbox]: spec.sandbox, [label.image]: spec.image,
+      // A container inherits its image's labels, so this one is set even if it is empty.
+      [label.imageRef]: imageRef(spec.image, repoDigests) ?? '',
       ...spec.terminationMessagePolicy === 'FallbackToLogsOnError' ? { [label.messageFromLog]: 'true' } : {},
     },
     HostConfig: {
@@ -168,7 +180,7 @@ async function createContainer({ docker, owner, messages, pulled }: Machine, spe
       ...spec.hostPID === true ? { PidMode: 'host' } : {},
       ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
       ...confined,
-      Mounts: [...(spec.mounts ?? []).map(bindMount), ...mount === null ? [] : [mount]],
+      ...await mountConfig(mounts, seLinux),
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
       Runtime: sandbox?.HostConfig.Runtime, PidsLimit: spec.pidsLimit,
@@ -198,7 +210,9 @@ async function update({ docker, messages }: Machine, id: string, resources: Cont
 async function start({ docker, messages }: Machine, id: string): Promise<Done> {
   const container = docker.getContainer(id);
   await startIfStopped(container);
-  return { value: id, container: await messages.factOf(await container.inspect()) };
+  const info = await container.inspect();
+  await setOomGroup(info);
+  return { value: id, container: await messages.factOf(info) };
 }
 
 async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Done> {
@@ -253,8 +267,13 @@ async function list(machine: Machine): Promise<Done> {
       throw error;
     });
     if (info === null) continue;
-    if (info.Config.Labels[label.kind] === 'sandbox') sandboxes.push(await observeSandbox(machine, info));
-    else containers.push(await messages.factOf(info));
+    if (info.Config.Labels[label.kind] === 'sandbox') {
+      sandboxes.push(await observeSandbox(machine, info));
+      continue;
+    }
+    // The peer may have died right after the start, and systemd resets the setting when it reloads.
+    await setOomGroup(info);
+    containers.push(await messages.factOf(info));
   }
   return { value: '', list: { sandboxes, containers } };
 }

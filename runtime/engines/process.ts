@@ -268,7 +268,8 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
 
   function sandbox(id: string): Place | null {
     const record = records.sandbox(id);
-    return record === null ? null : placeIn(record);
+    // A stopped sandbox's address may belong to another pod by now.
+    return record === null || record.stopped === true ? null : placeIn(record);
   }
 
   function placeOf(id: string): Place | null {

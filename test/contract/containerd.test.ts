@@ -19,6 +19,8 @@ import { createSandboxNetwork } from '../../runtime/network/podnetwork/sandboxes
 import { needingContainerd, startContainerd } from '../containerd.ts';
 import { containersContract } from './containers.ts';
 import { engineContract, engineHarness, engineTests, exited, launch, makePod } from './engine.ts';
+import { podNetworkContract } from './pod-network.ts';
+import { pullContract } from './pulls.ts';
 
 const register = needingContainerd(test);
 const bridge = { name: 'shoalbcontract', subnet: parseSubnet('198.18.7.0/24'), mtu: 1500 };
@@ -48,6 +50,8 @@ async function makeHarness() {
 containersContract(register, 'containerd', makeHarness);
 const it = engineTests(register, 'containerd', makeHarness);
 engineContract(it);
+pullContract(it);
+podNetworkContract(it);
 
 const textOf = ({ events }, name) =>
   Buffer.concat(events.filter((event) => (event.stream ?? event.flow) === name && event.data).map(({ data }) => data)).toString();

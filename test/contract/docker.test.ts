@@ -6,13 +6,21 @@ import { join } from 'node:path';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { parseSubnet } from '../../cluster/objects/ipv4.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { createDockerRuntime } from '../../runtime/engines/docker.ts';
+import { isLinuxRoot, run } from '../../runtime/host/command.ts';
+import { ensureBridge } from '../../runtime/network/podnetwork/bridge.ts';
+import { openLeases } from '../../runtime/network/podnetwork/leases.ts';
+import { createSandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.ts';
+import type { SandboxNetwork } from '../../runtime/network/podnetwork/sandboxes.ts';
 import { busybox, containersOf, makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { containersContract } from './containers.ts';
 import { engineContract, engineHarness, engineTests, launch, makePod, nothing } from './engine.ts';
 import type { EngineHarness } from './engine.ts';
+import { podNetworkContract } from './pod-network.ts';
+import { pullContract } from './pulls.ts';
 
 const docker = new Dockerode();
 const register = await needingDocker(test);
@@ -22,11 +30,30 @@ test.after(async () => { if (image !== null) await docker.getImage(busybox).remo
 containersContract(register, 'docker', () => onDocker());
 const onDockerOnly = engineTests(register, 'docker', onDocker);
 engineContract(onDockerOnly);
+pullContract(onDockerOnly);
+if (isLinuxRoot()) podNetworkContract(engineTests(register, 'docker', onPodNetwork));
+else console.log('SKIP the pod network needs root');
 
-async function onDocker(): Promise<EngineHarness> {
+async function onPodNetwork(): Promise<EngineHarness> {
+  const bridge = { name: 'shoalbdocker', subnet: parseSubnet('198.18.8.0/24'), mtu: 1500 };
+  const home = mkdtempSync(join(tmpdir(), 'shoal-leases-'));
+  await ensureBridge(bridge, []);
+  const harness = await onDocker(createSandboxNetwork(openLeases(join(home, 'leases')),
+    { subnet: () => bridge.subnet, bridgeFor: async () => bridge, loadRules: async () => {} }));
+  return {
+    ...harness,
+    async close() {
+      await harness.close().finally(() => run('ip', ['link', 'delete', bridge.name]));
+      rmSync(home, { recursive: true });
+    },
+  };
+}
+
+async function onDocker(network: SandboxNetwork | null = null): Promise<EngineHarness> {
   image ??= makeBusybox(docker);
   await image;
-  return engineHarness(createDockerRuntime, async ({ owner }) => (await containersOf(docker, owner)).map(({ Names }) => Names));
+  return engineHarness((options) => createDockerRuntime({ ...options, network }),
+    async ({ owner }) => (await containersOf(docker, owner)).map(({ Names }) => Names));
 }
 
 onDockerOnly('CPU and memory limits reach the engine', async (harness) => {

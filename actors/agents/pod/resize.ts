@@ -68,7 +68,8 @@ function differenceOf(facts: PodContext, container: Container): Difference | nul
   const applied = facts.applied?.get(name);
   const actual = applied?.id === fact.id ? applied.resources : fact.resources;
   if (actual === undefined) return null;
-  const allocated = runtimeResources(container), changed = changedResources(actual, allocated);
+  const allocated = runtimeResources(container), unenforced: readonly string[] = fact.unenforced ?? [];
+  const changed = changedResources(actual, allocated).filter((resource) => !unenforced.includes(resource));
   const needsRestart = resizePolicy.some(({ resourceName, restartPolicy }) =>
     restartPolicy === 'RestartContainer' && changed.includes(resourceName));
   return changed.length === 0 ? null : { id: fact.id, name, actual, allocated, needsRestart };

@@ -4,12 +4,11 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UsageDetails } from '../../../cluster/usage.ts';
-
-const root = '/sys/fs/cgroup';
+import { cgroupRoot as root, hostCgroups } from '../shared/host-cgroups.ts';
 
 export const cgroupParents = { cgroupfs: '/shoal', systemd: '/shoal.slice' } as const;
 
-export const isCgroupV2 = (): boolean => existsSync(join(root, 'cgroup.controllers'));
+export const isCgroupV2 = (): boolean => hostCgroups().isV2;
 
 /** On cgroup v1 without swap accounting, runc fails if it is given a swap limit. */
 export const canLimitSwap = (): boolean => isCgroupV2() || existsSync(join(root, 'memory/memory.memsw.limit_in_bytes'));

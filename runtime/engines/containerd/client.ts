@@ -29,7 +29,7 @@ export interface CriClient {
   readonly socket: string;
   /** Rejects with a `CriError`. */
   call<Name extends keyof Methods>(
-    method: Name, request: Encodable<Methods[Name][0]>, timeoutMs?: number,
+    method: Name, request: Encodable<Methods[Name][0]>, timeoutMs?: number, signal?: AbortSignal,
   ): Promise<Decoded<Methods[Name][1]>>;
   /** Calls back until the stream breaks, and then resolves with the reason. */
   subscribe(topics: readonly string[], onEvent: (event: TaskEvent) => void): Promise<string>;
@@ -64,9 +64,10 @@ export function connectCri(socket: string = defaultSocket): CriClient {
 
   return {
     socket,
-    call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs) => new Promise((resolve, reject) => {
+    call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs, signal = undefined) => new Promise((resolve, reject) => {
       type Method = Methods[typeof method];
-      track(client.makeUnaryRequest(
+      signal?.throwIfAborted();
+      const call = client.makeUnaryRequest(
         `/runtime.v1.${method in imageService ? 'Image' : 'Runtime'}Service/${method}`,
         (value) => encode<Method[0]>(methods[method][0], value),
         (bytes) => decode<Method[1]>(methods[method][1], bytes),
@@ -75,7 +76,9 @@ export function connectCri(socket: string = defaultSocket): CriClient {
           if (error) reject(new CriError(grpc.status[error.code] as Code, error.details));
           else resolve(reply as Decoded<Method[1]>);
         },
-      ));
+      );
+      track(call);
+      signal?.addEventListener('abort', () => call.cancel());
     }),
     subscribe: (topics, onEvent) => new Promise((resolve) => {
       const filters = topics.map((topic) => `namespace=="${criNamespace}",topic=="${topic}"`);

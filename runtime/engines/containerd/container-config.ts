@@ -4,9 +4,11 @@ import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/cgr
 import type { ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
 import { verifyNonRoot } from '../shared/non-root.ts';
 import { allowedScore } from '../../host/oom-score.ts';
-import { canLimitSwap, isCgroupV2 } from './cgroups.ts';
+import { canLimitSwap } from './cgroups.ts';
 import { namespaceMode, profileType, propagationMode } from './messages.ts';
 import type { ContainerConfig, Image, Resources, Security } from './messages.ts';
+import { hostCgroups } from '../shared/host-cgroups.ts';
+import type { HostCgroups } from '../shared/host-cgroups.ts';
 
 /** Unlike Docker, containerd protects none of the kernel's files unless its client lists them. */
 const maskedPaths = [
@@ -15,30 +17,39 @@ const maskedPaths = [
 ];
 const readOnlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
-export function containerConfig(spec: ContainerSpec, image: Image): ContainerConfig {
-  const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, mounts = [], pidsLimit } = spec;
+export function containerConfig(spec: ContainerSpec, image: Image, cgroups: HostCgroups = hostCgroups()): ContainerConfig {
+  const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, mounts = [] } = spec;
   return {
     metadata: { name, attempt }, image: { name: image.id }, command, args, workingDir, env, stdin, stdinOnce, tty,
     mounts: mounts.map((mount) => ({ ...mount, propagation: propagationMode[mount.propagation ?? 'None'] })),
     linux: {
       resources: {
-        ...resourcesOf(spec),
+        ...resourcesOf(spec, cgroups),
         oomScoreAdj: allowedScore(spec.oomScoreAdj),
-        cgroupFiles: pidsLimit !== undefined && isCgroupV2() ? { 'pids.max': String(pidsLimit) } : {},
+        cgroupFiles: cgroupFilesOf(spec, cgroups),
       },
       security: { ...securityOf(spec), ...userOf(spec, image), namespaces: namespacesOf(spec) },
     },
   };
 }
 
-export function resourcesOf({ cpuRequestMilli, cpuLimitMilli, memoryLimitBytes }: ContainerResources): Resources {
+/** Leaves out what the host has no controller for, as Docker does. With it, runc would not start the container. */
+export function resourcesOf(
+  { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes }: ContainerResources, { missing }: HostCgroups = hostCgroups(),
+): Resources {
   return {
-    cpuShares: cpuShares(cpuRequestMilli),
-    cpuPeriodUs,
-    // In an update, 0 would keep the old quota.
-    cpuQuotaUs: cpuQuotaUs(cpuLimitMilli) || -1,
-    memoryBytes: memoryLimitBytes,
-    memoryAndSwapBytes: canLimitSwap() ? memoryLimitBytes : 0,
+    // In an update, a quota of 0 would keep the old one.
+    ...!missing.includes('cpu') && { cpuShares: cpuShares(cpuRequestMilli), cpuPeriodUs, cpuQuotaUs: cpuQuotaUs(cpuLimitMilli) || -1 },
+    ...!missing.includes('memory') && { memoryBytes: memoryLimitBytes, memoryAndSwapBytes: canLimitSwap() ? memoryLimitBytes : 0 },
+  };
+}
+
+function cgroupFilesOf({ pidsLimit }: ContainerSpec, { isV2, missing }: HostCgroups): Record<string, string> {
+  if (!isV2) return {};
+  return {
+    ...pidsLimit !== undefined && !missing.includes('pids') && { 'pids.max': String(pidsLimit) },
+    // An OOM kill ends the whole container, which would otherwise stay Running without one of its workers.
+    ...!missing.includes('memory') && { 'memory.oom.group': '1' },
   };
 }
 

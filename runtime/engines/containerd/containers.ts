@@ -9,7 +9,7 @@ import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../
 import { podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
 import { firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
-import { cgroupParents, isCgroupV2, limitPids } from './cgroups.ts';
+import { cgroupParents, limitPids } from './cgroups.ts';
 import { CriError, hasCode, nullIfGone } from './client.ts';
 import type { CriClient } from './client.ts';
 import { containerConfig, resourcesOf } from './container-config.ts';
@@ -19,6 +19,8 @@ import type { LogFiles } from './log-files.ts';
 import { containerState } from './messages.ts';
 import type { Container } from './messages.ts';
 import type { Sandboxes } from './sandboxes.ts';
+import { imageRef } from '../images/image-ref.ts';
+import { hostCgroups } from '../shared/host-cgroups.ts';
 
 const messageFile = 'termination-message';
 
@@ -62,7 +64,8 @@ export class Containers {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const labels = {
       ...identity, ...specLabels(spec),
-      [label.imageId]: image.id, [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
+      [label.imageId]: image.id, [label.imageRef]: imageRef(spec.image, image.repoDigests) ?? '',
+      [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
     };
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
@@ -76,7 +79,8 @@ export class Containers {
     const container = await this.get(id);
     if (container.state !== containerState.created) return this.factOf(container);
     const { [label.cgroupParent]: parent = '', [label.pidsLimit]: pidsLimit } = container.labels;
-    const limitsPids = pidsLimit !== undefined && !isCgroupV2();
+    const { isV2, missing } = hostCgroups();
+    const limitsPids = pidsLimit !== undefined && !isV2 && !missing.includes('pids');
     if (limitsPids && parent === cgroupParents.cgroupfs) limitPids(parent, id, pidsLimit);
     await this.#cri.call('StartContainer', { id });
     // systemd writes its own limit when it creates the scope.
@@ -111,10 +115,12 @@ export class Containers {
     // A container in an unknown state may still run, so it must not be replaced before it has been stopped.
     const state = container.state === containerState.exited ? 'exited'
       : container.state === containerState.created ? 'created' : 'running';
-    const cgroup = container.resources?.linux;
+    const cgroup = container.resources?.linux, unenforced = hostCgroups().missing.filter((name) => name !== 'pids');
     return {
       id, state, exitCode, pod: podOf(labels), sandbox: labels[label.sandbox] ?? '', name: labels[label.container] ?? '',
       attempt: Number(labels[label.attempt]), image: labels[label.image] ?? '', imageId: labels[label.imageId] ?? '',
+      ...labels[label.imageRef] ? { imageRef: labels[label.imageRef] } : {},
+      ...unenforced.length > 0 && { unenforced },
       oomKilled: container.reason === 'OOMKilled',
       startedAtMs: Math.floor(container.startedAtNs / 1e6),
       finishedAtMs: Math.floor(container.finishedAtNs / 1e6),
@@ -157,5 +163,6 @@ function withMessageFile(spec: ContainerSpec, dir: string): ContainerSpec {
   writeFileSync(source, '');
   // The container may run as any user.
   chmodSync(source, 0o666);
-  return { ...spec, mounts: [...spec.mounts ?? [], { source, target: spec.terminationMessagePath, readOnly: false }] };
+  const mount = { source, target: spec.terminationMessagePath, readOnly: false, relabel: true } as const;
+  return { ...spec, mounts: [...spec.mounts ?? [], mount] };
 }

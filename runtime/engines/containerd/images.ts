@@ -12,11 +12,12 @@ import type { Image } from './messages.ts';
 
 export function containerdImages(cri: CriClient): ImageStore {
   return {
-    async pull(name, credentials) {
+    async pull(name, credentials, signal) {
       const builtin = builtinImages.find((image) => image.name === name);
       if (builtin !== undefined) return loadBuiltin(cri, builtin);
       const { id } = await pullWithCredentials(name, credentials, (credential) =>
-        cri.call('PullImage', { image: { name }, credential: credential ?? undefined }, limits.imagePullTimeoutMs));
+        cri.call('PullImage', { image: { name }, credential: credential ?? undefined }, limits.imagePullTimeoutMs, signal),
+      signal);
       return id;
     },
     list: async () => (await cri.call('ListImages', {})).images,

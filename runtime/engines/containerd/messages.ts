@@ -59,7 +59,9 @@ const containerConfig = {
   args: [4, 'string', 'repeated'],
   workingDir: [5, 'string'],
   env: [6, { name: [1, 'string'], value: [2, 'string'] }, 'repeated'],
-  mounts: [7, { target: [1, 'string'], source: [2, 'string'], readOnly: [3, 'bool'], propagation: [5, 'int64'] }, 'repeated'],
+  mounts: [7, {
+    target: [1, 'string'], source: [2, 'string'], readOnly: [3, 'bool'], relabel: [4, 'bool'], propagation: [5, 'int64'],
+  }, 'repeated'],
   labels: [9, 'map'],
   logPath: [11, 'string'],
   stdin: [12, 'bool'],
@@ -87,7 +89,8 @@ const stats = {
 } as const;
 
 const image = {
-  ...id, tags: [2, 'string', 'repeated'], sizeBytes: [4, 'int64'], user: [5, optionalNumber], userName: [6, 'string'],
+  ...id, tags: [2, 'string', 'repeated'], repoDigests: [3, 'string', 'repeated'], sizeBytes: [4, 'int64'],
+  user: [5, optionalNumber], userName: [6, 'string'],
 } as const;
 
 /** The request and the reply of each call. */

@@ -10,6 +10,7 @@ import type { CriClient } from './client.ts';
 import { label } from './labels.ts';
 import { sandboxReady } from './messages.ts';
 import type { Stats } from './messages.ts';
+import { withResidentMemory } from '../shared/resident-memory.ts';
 
 export async function containerdUsage(cri: CriClient, owner: string, detailed = false): Promise<RuntimeUsage> {
   const filter = { labels: { [label.owner]: owner } };
@@ -17,9 +18,9 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
   for (const stats of (await cri.call('ListContainerStats', { filter })).stats) {
     const { container, cpu, memory } = stats;
     // Only running containers have counters.
-    if (!container || !cpu?.usedNs || !memory?.workingSet) continue;
+    if (!container || !cpu?.usedNs) continue;
     containers.push({
-      id: container.id, cpuUs: Math.floor(cpu.usedNs.value / 1000), memoryBytes: memory.workingSet.value,
+      id: container.id, cpuUs: Math.floor(cpu.usedNs.value / 1000), memoryBytes: memory?.workingSet?.value ?? 0,
       ...detailed && { details: await detailsOf(container, memory) },
     });
   }
@@ -30,18 +31,18 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
     const { pid } = JSON.parse(status?.info['info'] ?? '{}') as { pid?: number };
     if (pid) sandboxes.push({ id, interfaces: await interfacesOf(pid) });
   }
-  return { machine: machineUsage(), containers, ...detailed && { sandboxes } };
+  return { machine: machineUsage(), containers: await withResidentMemory(containers), ...detailed && { sandboxes } };
 }
 
 async function detailsOf(
-  { id, labels }: NonNullable<Stats['container']>, memory: NonNullable<Stats['memory']>,
+  { id, labels }: NonNullable<Stats['container']>, memory: Stats['memory'],
 ): Promise<UsageDetails> {
   return {
     ...await cgroupDetails(labels[label.cgroupParent] ?? '', id),
-    memoryUsageBytes: memory.usage?.value,
-    memoryRssBytes: memory.rss?.value,
-    pageFaults: memory.pageFaults?.value,
-    majorPageFaults: memory.majorPageFaults?.value,
+    memoryUsageBytes: memory?.usage?.value,
+    memoryRssBytes: memory?.rss?.value,
+    pageFaults: memory?.pageFaults?.value,
+    majorPageFaults: memory?.majorPageFaults?.value,
   };
 }
 

@@ -32,6 +32,7 @@ export function containerFact(info: Dockerode.ContainerInspectInfo, said = ''): 
     id: info.Id, sandbox: labels[label.sandbox] ?? '', pod: podOf(labels),
     name: labels[label.container] ?? '', attempt: Number(labels[label.attempt] ?? 0),
     image: labels[label.image] ?? info.Config.Image, imageId: info.Image,
+    ...labels[label.imageRef] ? { imageRef: labels[label.imageRef] } : {},
     state: lifeOf(info),
     exitCode: state.ExitCode, oomKilled: state.OOMKilled,
     startedAtMs: started, finishedAtMs: state.Running ? 0 : time(state.FinishedAt),

@@ -194,7 +194,9 @@ async function attach(docker: Dockerode, opening: Opening, target: AttachTarget)
 
 async function dial(docker: Dockerode, opening: Opening, sandbox: string, port: number): Promise<OpenFlow> {
   const info = await docker.getContainer(sandbox).inspect(), shared = info.HostConfig.NetworkMode === 'host';
-  const { ip: host } = sandboxFact(info, '127.0.0.1');
+  const { ip: host, running } = sandboxFact(info, '127.0.0.1');
+  // Node takes an empty address for localhost, which would lead the client to the node's own loopback.
+  if (!running || host === '') throw Object.assign(new Error(`sandbox ${sandbox} is not running`), { statusCode: 404 });
   if (opening.reachesPods) {
     try {
       const { flow, deliver, over } = opening, socket = await reach(host, port);

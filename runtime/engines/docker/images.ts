@@ -14,7 +14,7 @@ import type { ImageStore } from '../images/own-images.ts';
 
 export function dockerImages(docker: Dockerode): ImageStore {
   return {
-    pull: (name, credentials) => pull(docker, name, credentials),
+    pull: (name, credentials, signal) => pull(docker, name, credentials, signal),
     list: async () => (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) =>
       ({ id: Id, tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'), sizeBytes: Size })),
     inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),
@@ -31,11 +31,16 @@ export function dockerImages(docker: Dockerode): ImageStore {
 export const imageId = async (docker: Dockerode, image: string): Promise<string> =>
   (await inspect(docker, image))?.Id ?? '';
 
+export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<readonly string[]> =>
+  (await inspect(docker, image))?.RepoDigests ?? [];
+
 /** Returns the image's id. */
-export async function pull(docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = []): Promise<string> {
+export async function pull(
+  docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = [], signal?: AbortSignal,
+): Promise<string> {
   const builtin = builtinImages.find(({ name }) => name === image);
   if (builtin !== undefined) return load(docker, builtin);
-  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential));
+  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential, signal), signal);
   return arrivedImageId(docker, image);
 }
 
@@ -54,14 +59,17 @@ export async function load(docker: Dockerode, image: BuiltinImage): Promise<stri
   return arrivedImageId(docker, image.name);
 }
 
-async function pullAs(docker: Dockerode, image: string, credential: RegistryCredential | null): Promise<void> {
+/** The engine ends a download when the last client that waits for it hangs up. */
+async function pullAs(
+  docker: Dockerode, image: string, credential: RegistryCredential | null, abortSignal?: AbortSignal,
+): Promise<void> {
   // Without a tag, Docker would pull every tag there is.
   const reference = /[:@][^/]+$/.test(image) ? image : `${image}:latest`;
   const authconfig = credential && {
     username: credential.username, password: credential.password, identitytoken: credential.identityToken,
     serveraddress: serverAddress(image),
   };
-  await followProgress(await docker.pull(reference, authconfig === null ? {} : { authconfig }) as Readable);
+  await followProgress(await docker.pull(reference, { abortSignal, ...authconfig && { authconfig } }) as Readable);
 }
 
 /** The engine answers 200 as soon as it starts, and reports a later failure as a line of the body. */

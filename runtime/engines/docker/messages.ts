@@ -11,6 +11,7 @@ import { containerFact, lifeOf } from './facts.ts';
 import { label } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
 import { firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
+import { featuresOf } from './features.ts';
 
 /** What Docker says of a container, with its last words. */
 export type FactOf = (info: Dockerode.ContainerInspectInfo) => Promise<ContainerFact>;
@@ -33,7 +34,11 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
     return endOfLog(docker, info);
   }
   return {
-    factOf: async (info) => containerFact(info, lifeOf(info) === 'exited' ? await lastWords(info) : ''),
+    async factOf(info) {
+      const fact = containerFact(info, lifeOf(info) === 'exited' ? await lastWords(info) : '');
+      const isDiscarded = info.State.Running && !info.HostConfig.Memory && !(await featuresOf(docker)).limitsMemory;
+      return isDiscarded ? { ...fact, unenforced: ['memory'] } : fact;
+    },
     mount(name, spec) {
       if (spec.terminationMessagePath === undefined || spec.terminationMessagePath === '') return null;
       const path = pathOf(name);

@@ -12,6 +12,11 @@ import { label, podLabels } from '../shared/labels.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
 import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
 import { isInside } from '../shared/container-process.ts';
+import { setNetworkSysctls, splitSysctls } from './sysctls.ts';
+import type { Sysctls } from './sysctls.ts';
+
+/** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
+const sysctlsLabel = 'dev.shoal.interface-sysctls';
 
 export interface SandboxHost {
   readonly docker: Dockerode;
@@ -28,12 +33,14 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
   const ip = spec.hostNetwork ? null : await podAddress(host, name, spec.pod.uid);
   const mode = spec.hostNetwork ? 'host' : ip === null ? 'bridge' : 'none';
   const bindings = mode === 'bridge' ? portBindings(spec) : {};
+  const { atStart, ofInterface } = splitSysctls(spec, mode === 'none');
   const container = await createOrAdopt(host.docker, {
     name,
     Image: sandboxImage.name,
     ...spec.hostNetwork ? {} : { Hostname: spec.hostname },
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
+      ...Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) },
     },
     // NetworkDisabled would start faster, but Docker then reports no usage for the pod's containers.
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
@@ -43,7 +50,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       PortBindings: bindings,
       Runtime: spec.runtimeHandler,
       SecurityOpt: spec.hidden ? ['seccomp=unconfined'] : [],
-      Sysctls: { ...spec.sysctls },
+      Sysctls: { ...atStart },
     },
   });
   await startIfStopped(container);
@@ -85,10 +92,17 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
       throw new Error(`the sandbox's process ${pid} has exited or is not visible; run Shoal in Docker's PID namespace`);
     }
     await network.attach({ id, pid, ip, uid: labels[label.podUid] ?? '' });
+    const sysctls = labels[sysctlsLabel];
+    // Once the pod has containers they were set, and a privileged one may have changed them since.
+    if (sysctls !== undefined && await isEmpty(docker, id)) await setNetworkSysctls(pid, JSON.parse(sysctls) as Sysctls);
   } catch (error) {
     await ignoring([304, 404], docker.getContainer(id).stop({ t: 0 }));
     throw error;
   }
+}
+
+async function isEmpty(docker: Dockerode, sandbox: string): Promise<boolean> {
+  return (await docker.listContainers({ all: true, filters: { label: [`${label.sandbox}=${sandbox}`] } })).length === 0;
 }
 
 /** A container port can have several host ports. */

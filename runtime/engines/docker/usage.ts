@@ -9,6 +9,7 @@ import type { RuntimeUsage } from '../../../cluster/usage.ts';
 import { machineUsage } from '../../host/machine.ts';
 import { label } from '../shared/labels.ts';
 import { sandboxTraffic, usageDetails } from './usage-details.ts';
+import { withResidentMemory } from '../shared/resident-memory.ts';
 
 /** Readings under way at once. */
 const readingsMax = 8;
@@ -27,7 +28,10 @@ export async function dockerUsage(docker: Dockerode, owner: string, detailed = f
     }
   }
   await Promise.all(Array.from({ length: readingsMax }, work));
-  return { machine: machineUsage(), containers, ...detailed ? { sandboxes: await sandboxTraffic(docker, owner) } : {} };
+  return {
+    machine: machineUsage(), containers: await withResidentMemory(containers),
+    ...detailed ? { sandboxes: await sandboxTraffic(docker, owner) } : {},
+  };
 }
 
 interface Stats {
@@ -40,12 +44,13 @@ async function reading(docker: Dockerode, id: string, detailed: boolean): Promis
   try {
     const stats = await docker.getContainer(id).stats({ stream: false, 'one-shot': true }) as Stats;
     const cpuNs = stats.cpu_stats?.cpu_usage?.total_usage, bytes = stats.memory_stats?.usage;
-    if (cpuNs === undefined || bytes === undefined) return null;
+    // A container that has just stopped has zeros. Without the memory controller, only the memory is missing.
+    if (cpuNs === undefined || (cpuNs === 0 && bytes === undefined)) return null;
     // Control groups of version 1 and of version 2.
     const files = stats.memory_stats?.stats ?? {};
     const inactive = files['total_inactive_file'] ?? files['inactive_file'] ?? 0;
     const details = detailed ? { details: await usageDetails(stats as Dockerode.ContainerStats) } : {};
-    return { id, cpuUs: Math.floor(cpuNs / 1000), memoryBytes: Math.max(0, bytes - inactive), ...details };
+    return { id, cpuUs: Math.floor(cpuNs / 1000), memoryBytes: Math.max(0, (bytes ?? 0) - inactive), ...details };
   } catch {
     return null;
   }

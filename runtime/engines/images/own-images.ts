@@ -9,7 +9,7 @@ export interface StoredImage { readonly id: string; readonly tags: readonly stri
 
 export interface ImageStore {
   /** Returns the image's id. */
-  pull(name: string, credentials: readonly RegistryCredential[]): Promise<string>;
+  pull(name: string, credentials: readonly RegistryCredential[], signal?: AbortSignal): Promise<string>;
   list(): Promise<StoredImage[]>;
   /** The ids of the images that any container uses, whoever created it. */
   inUse(): Promise<string[]>;
@@ -23,12 +23,12 @@ export interface OwnImages {
 
 /** An image that the runtime already had, under any name, stays its owner's. */
 export async function pullAndRecord(
-  images: OwnImages, image: string, credentials: readonly RegistryCredential[] = [],
+  images: OwnImages, image: string, credentials: readonly RegistryCredential[] = [], signal?: AbortSignal,
 ): Promise<string> {
   const { store, pulled } = images;
   if (builtinImages.some(({ name }) => name === image)) return store.pull(image, []);
   const before = await presentImages(images);
-  const id = await store.pull(image, credentials);
+  const id = await store.pull(image, credentials, signal);
   if (before.has(id) && pulled.get(id) === undefined) return id;
   const tags = (await presentImages(images)).get(id)?.tags ?? [];
   pulled.add(id, image, tags.filter((tag) => !before.get(id)?.tags.includes(tag)));

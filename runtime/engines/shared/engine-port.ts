@@ -16,7 +16,8 @@ export interface OpenLog {
 export interface Engine {
   readonly flows: FlowTable;
   deliver(event: ContainersEvent): void;
-  perform(call: RuntimeCall): Promise<Done>;
+  /** `signal` is given for a pull, and aborts when it is cancelled or the port closes. */
+  perform(call: RuntimeCall, signal?: AbortSignal): Promise<Done>;
   asFailure(error: unknown, call: RuntimeCall): RuntimeFailure;
   openLog(
     container: string, options: LogOptions, credit: number,
@@ -28,17 +29,20 @@ export function createEnginePort(engine: Engine): Omit<ContainersPort, 'name'> &
   const { flows, deliver } = engine;
   const logs = new Map<string, OpenLog>();
   const inTurn = createStartQueue();
-  const perform = (call: RuntimeCall): Promise<Done> =>
-    (call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call));
+  const pulls = new Map<string, AbortController>();
+  const perform = (call: RuntimeCall, signal?: AbortSignal): Promise<Done> =>
+    (call.call === 'create-sandbox' ? inTurn(() => engine.perform(call)) : engine.perform(call, signal));
   return {
     call(op, call) {
       const removes = call.call === 'remove-container' || call.call === 'remove-sandbox';
       const drained = removes ? [...logs.values()].map((log) => log.drain(call.id)) : [];
-      Promise.all(drained).then(() => perform(call)).then(
+      if (call.call === 'pull') pulls.set(op, new AbortController());
+      Promise.all(drained).then(() => perform(call, pulls.get(op)?.signal)).finally(() => pulls.delete(op)).then(
         (done) => deliver({ type: 'runtime-done', op, ...done }),
         (error: unknown) => deliver({ type: 'runtime-failed', op, failure: engine.asFailure(error, call) }),
       );
     },
+    cancel: (op) => pulls.get(op)?.abort(),
     openLog(stream, container, options, credit) {
       logs.set(stream, engine.openLog(container, options, credit,
         (data) => deliver({ type: 'log-chunk', stream, data }),
@@ -59,6 +63,7 @@ export function createEnginePort(engine: Engine): Omit<ContainersPort, 'name'> &
     closeFlow: (flow) => void setImmediate(() => flows.close(flow)),
     closeStreams() {
       flows.closeAll();
+      for (const pull of pulls.values()) pull.abort();
       for (const log of logs.values()) log.close();
     },
   };

@@ -20,6 +20,7 @@ export interface HostCredentials {
 /** Tries the pod's credentials, then the host's, then none. If all fail, the error's cause is the first failure. */
 export async function pullWithCredentials<Result>(
   image: string, ofPod: readonly RegistryCredential[], pullAs: (credential: RegistryCredential | null) => Promise<Result>,
+  signal?: AbortSignal,
 ): Promise<Result> {
   const errors: unknown[] = [];
   async function* candidates(): AsyncGenerator<RegistryCredential | null> {
@@ -29,6 +30,7 @@ export async function pullWithCredentials<Result>(
     errors.push(...host.problems);
   }
   for await (const credential of candidates()) {
+    signal?.throwIfAborted();
     try {
       return await pullAs(credential);
     } catch (error) {

@@ -13,6 +13,7 @@ export const label = {
   sandbox: 'dev.shoal.sandbox',
   podIP: 'dev.shoal.pod.ip',
   image: 'dev.shoal.image',
+  imageRef: 'dev.shoal.image-ref',
   messageFromLog: 'dev.shoal.message-from-log',
 } as const;
 

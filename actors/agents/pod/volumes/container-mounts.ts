@@ -4,7 +4,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { descendingPathErrors, mountTarget } from '../../../../cluster/objects/volumes.ts';
 import type { VolumeMount } from '../../../../cluster/objects/volumes.ts';
 import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts';
-import type { MountPointCall, SubPathCall } from '../../../../cluster/ports/volumes.ts';
+import type { MountPointCall, SubPathCall, VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
@@ -49,6 +49,7 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
       source: volume.path, target: mountTarget(mountPath), readOnly: readOnly || volume.readOnly,
       ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
       ...volume.optional ? { optional: true } : {},
+      ...isMadeByShoal(volume.call) ? { relabel: true } : {},
     };
     if (volume.call.call === 'set-up' && volume.call.source.kind === 'files') fileTargets.push(mount.target);
     const subPath = subPathOf(volumeMount, spec);
@@ -61,6 +62,11 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
     }
   }
   return { mounts, subPaths, fileTargets };
+}
+
+/** Relabelling a host path or an NFS share would lock out the programs that own it. */
+function isMadeByShoal(call: VolumeCall): boolean {
+  return call.call === 'write-file' || (call.call === 'set-up' && ['empty', 'files', 'image', 'local'].includes(call.source.kind));
 }
 
 /** A container that mounts its own /etc/hosts or /etc/resolv.conf keeps it. */

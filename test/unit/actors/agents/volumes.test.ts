@@ -38,7 +38,7 @@ test('a pod waits for its ConfigMap, follows it, and keeps the files when it is 
   world.remove(resources.configMaps, map);
   world.run(120);
   assert.equal([web.ready, web.read('config/a'), web.read('config/b'), world.calls.length], [1, undefined, '2', 2]);
-  assert.equal(web.create(), [{ source: `/pods/${web.pod.metadata.uid}/config`, target: '/config', readOnly: true }]);
+  assert.equal(web.create(), [{ source: `/pods/${web.pod.metadata.uid}/config`, target: '/config', readOnly: true, relabel: true }]);
 });
 
 test('the last change wins, however slow and unreliable the disk is', () => {
@@ -118,7 +118,7 @@ test('subPathExpr is expanded and checked; a volume that nothing mounts is not a
   assert.equal([web.ready, web.create()], [1, 'missing value for DIR']);
   assert.match(web.create([{ name: 'DIR', value: '..' }]), "must not contain '..'");
   assert.equal(web.create([{ name: 'DIR', value: 'a' }]),
-    [{ source: `/pods/${web.pod.metadata.uid}/scratch/a/x`, target: '/logs', readOnly: false }]);
+    [{ source: `/pods/${web.pod.metadata.uid}/scratch/a/x`, target: '/logs', readOnly: false, relabel: true }]);
 });
 
 test("/etc/hosts follows the pod's address, and a container may bring its own resolv.conf", () => {

@@ -1,0 +1,27 @@
+// What the engine's host and configuration allow. Asking is slow, so the answer is kept until the engine restarts.
+
+import type Dockerode from 'dockerode';
+
+export interface EngineFeatures {
+  readonly seLinux: boolean;
+  /** Without the memory controller, the engine discards memory limits. */
+  readonly limitsMemory: boolean;
+}
+
+interface Info { readonly SecurityOptions?: readonly string[] | null; readonly MemoryLimit?: boolean }
+
+const known = new WeakMap<Dockerode, EngineFeatures>();
+
+export async function featuresOf(docker: Dockerode): Promise<EngineFeatures> {
+  const features = known.get(docker) ?? parse(await docker.info() as Info);
+  known.set(docker, features);
+  return features;
+}
+
+export function forgetFeatures(docker: Dockerode): void {
+  known.delete(docker);
+}
+
+function parse({ SecurityOptions: options, MemoryLimit: limitsMemory = true }: Info): EngineFeatures {
+  return { seLinux: options?.some((option) => option.startsWith('name=selinux')) === true, limitsMemory };
+}
