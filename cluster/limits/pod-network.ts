@@ -1,7 +1,7 @@
 // Limits of the pod network and of Services.
 
 export const podNetworkLimits = {
-  /** A /24 holds 253 pods, over twice a node's 110, so a freed address is not reused soon. */
+  /** A /24 holds 252 pods, over twice a node's 110, so a freed address is not reused soon. */
   nodeSubnetPrefix: 24,
   /** Nodes that get a subnet in one command. A conflict on any of them repeats the whole command. */
   subnetsPerCommandMax: 32,

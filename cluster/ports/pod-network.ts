@@ -30,6 +30,8 @@ export interface NetworkNode {
   readonly subnet: Subnet | null;
   /** Absent until the node has published them. */
   readonly lans?: readonly Lan[];
+  /** This node's probes have found the path to it broken. */
+  readonly unreachable?: true;
 }
 
 /** A pod is identified by uid, so that its rules can be in force before it has reported an address. */

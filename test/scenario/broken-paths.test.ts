@@ -40,6 +40,8 @@ test('two nodes that lose their link skip each other, and every peer names the p
     assert.not.match(targets(a), `peer-${b}`);
     assert.not.match(targets(b), `peer-${a}`);
     assert.is(targets(third), all);
+    const { podNetwork } = scene.world.machines[a - 1];
+    assert.equal(podNetwork.plan().nodes.filter(({ unreachable }) => unreachable).map(({ name }) => name), [`peer-${b}`]);
     assert.is(problems(third).length, 1);
     scene.pass(25_000);
     scene.settle();
@@ -75,6 +77,45 @@ test('the last endpoints are never skipped', () => {
   scene.until('the pair to be named', () => problems(other).length === 1, namedWithinMs);
   scene.pass(2_000);
   assert.is(targets(other), node);
+});
+
+test('DNS leaves out the endpoints that the node can\'t reach', () => {
+  const { scene, block } = webCluster(9), spec = { clusterIP: 'None', selector: { app: 'web' }, ports: [{ port: 80 }] };
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/services', { metadata: { name: 'each' }, spec }), 201);
+  block({ node: 'peer-1', other: 'peer-2' });
+  scene.pass(namedWithinMs);
+  const counts = [];
+  for (const { life } of scene.world.machines) {
+    life.dns.query({ name: 'each.default.svc.cluster.local', type: 'A' }, ({ records }) => counts.push(records.length));
+  }
+  assert.equal(counts, [2, 2, 3]);
+});
+
+test('nothing is probed or written while a member may run a release that doesn\'t answer', () => {
+  // Scenes don't inject the plan's faults. This one only selects the level to start at.
+  const scene = createScene(calmPlan(10, 3, { faults: [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }] }));
+  scene.form();
+  scene.world.paths.block({ node: 'peer-3' });
+  scene.pass(namedWithinMs);
+  const { peer } = scene.world.machines[0].life;
+  assert.is(peer.status().probesPaths, false);
+  assert.not.match(JSON.stringify(list(peer.state(), resources.nodes)), 'PodNetworkHealthy');
+});
+
+test('status names nodes that share an address or have one that others can\'t reach', () => {
+  const scene = createScene(calmPlan(11, 4)), addresses = [undefined, scene.world.machines[0].hostIP, '127.0.1.1', '0.0.0.0'];
+  for (const [at, machine] of scene.world.machines.entries()) machine.hostIP = addresses[at] ?? machine.hostIP;
+  scene.form();
+  const problems = scene.world.machines[0].life.peer.status().problems.filter(({ reason }) => reason === 'BadAddress');
+  assert.equal(problems.map(({ message }) => message.split(',')[0]),
+    ['peer-1 and peer-2 have the same address', 'peer-3 has the address 127.0.1.1', 'peer-4 has the address 0.0.0.0']);
+});
+
+test('in a cluster that takes several rounds to probe, every node skips the broken one in time', () => {
+  const { scene, block, targets, tainted } = webCluster(12, { peers: 12 }), others = [1, 2, 3, 4, 5, 6, 8, 9, 10, 11, 12];
+  block({ node: 'peer-7' });
+  scene.until('a taint', () => tainted().join() === 'peer-7', namedWithinMs);
+  assert.equal(others.filter((n) => targets(n).includes('peer-7')), []);
 });
 
 test('a firewall that drops only the probes skips and evicts nothing', () => {

@@ -6,7 +6,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
-import type { Agent } from '../agent.ts';
+import type { Agent, Reachability } from '../agent.ts';
 import { networkPlan } from './plan.ts';
 
 const podNetworkMachine = setup({
@@ -25,7 +25,7 @@ const podNetworkMachine = setup({
   },
 });
 
-export function createPodNetworkAgent(services: PeerServices): Agent | null {
+export function createPodNetworkAgent(services: PeerServices, paths?: Reachability): Agent | null {
   const port = services.host?.ports.podNetwork;
   if (port === undefined) return null;
   const { name } = services.self;
@@ -34,7 +34,9 @@ export function createPodNetworkAgent(services: PeerServices): Agent | null {
   const configure = (): void => {
     const plan = networkPlan(services.state(), name);
     hasIsolatedPods = plan.pods.some(({ ingress, egress }) => ingress !== null || egress !== null);
-    port.configure(plan);
+    const unreachable = new Set(paths?.unreachable());
+    port.configure(unreachable.size === 0 ? plan
+      : { ...plan, nodes: plan.nodes.map((node) => (unreachable.has(node.name) ? { ...node, unreachable: true } : node)) });
   };
   const machine = podNetworkMachine.provide({ actions: { configure } });
   const actor = startRoot(machine, { id: 'pod-network', clock: services.clock });
@@ -52,6 +54,7 @@ export function createPodNetworkAgent(services: PeerServices): Agent | null {
       if (hasNewPod) actor.send({ type: 'pod-added' });
       else if (actor.snapshot().value === 'configured' && affectsPlan(concerns)) actor.send({ type: 'changed' });
     },
+    reachability: () => actor.send({ type: 'changed' }),
     stop: () => actor.stop(),
   };
 }

@@ -46,7 +46,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...natChains(input),
     ...filterChains(input),
     ...guardChains(input),
-    ...dnsStandbyObjects(subnet, subnets),
+    ...dnsStandbyObjects(subnet, nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? []))),
   ];
 }
 

@@ -87,6 +87,10 @@ test('a pod keeps its address, and a freed address is reused last', () => {
     assert.throws(() => allocate('e', [old, ...others]), /no IP addresses available in range 10.244.0.0\/29/);
     assert.is(allocate('e', []), '10.244.0.3');
     assert.is(allocate('old', []), old.ip);
+    const subnet = parseSubnet('10.244.1.0/28'), all = [];
+    openLeases(file).adopt({ uid: 'pod-0', ip: '10.244.1.14' });
+    for (let n = 0; n < 12; n++) all.push({ uid: `pod-${n}`, ip: openLeases(file).allocate(subnet, `pod-${n}`, all) });
+    assert.not(all.some(({ ip }) => ip === '10.244.1.14'), 'the last address is for the path probes');
     writeFileSync(file, '\0damaged\n10.244.0.3');
     assert.is(allocate('f', [old]), '10.244.0.3');
   } finally {
