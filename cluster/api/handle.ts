@@ -88,6 +88,7 @@ function ended(request: ApiRequest, result: Answer): ApiResult {
   const { render, beaten } = result.pending;
   return {
     ...result, pending: {
+      ...result.pending,
       render(outcome) {
         const response = render(outcome);
         return typeof response === 'string' ? response : refusalInForm(request, response);

@@ -14,8 +14,7 @@ interface Reference { readonly resource: ResourceName; readonly kind: string; re
 export function obstacles(saved: State): { readonly pod: string; readonly missing: string }[] {
   return list<Pod>(saved, resources.pods).filter((pod) => isActive(pod) && pod.status?.phase === 'Running').flatMap((pod) => {
     const { namespace = '', name } = pod.metadata;
-    const account = { resource: resources.serviceAccounts, kind: 'ServiceAccount', name: textAt(pod, 'spec.serviceAccountName') };
-    const missing = [account, ...references(pod.spec)]
+    const missing = [...references(pod.spec)]
       .filter((one) => one.name !== '' && get(saved, objectKey(one.resource, namespace, one.name)) === null)
       .map((one) => `${one.kind} ${one.name}`);
     return missing.length === 0 ? [] : [{ pod: `${namespace}/${name}`, missing: [...new Set(missing)].join(', ') }];

@@ -211,6 +211,8 @@ test('JSONPath finds what columns ask for', () => {
   assert.is(first('.metadata.labels.a\\.b/c'), 'x');
   assert.is(first(".metadata.labels['a.b/c']"), 'x');
   assert.is(first('..n'), 3);
+  for (const subscript of ['[]', '[ 0 ]', '[0:2:2]', '[:]', '[5,0]']) assert.is(first(`.status.conditions${subscript}.type`), 'Ready', subscript);
+  assert.is(first(".status.conditions[1]['no','n']"), 3);
   assert.is(first('.nothing.at.all'), undefined);
   assert.is(first('.constructor'), undefined);
   for (const wrong of ['.a[', '.a[?(@.b', '.a]', '.a[x]']) assert.is(first(wrong), 'no path', wrong);

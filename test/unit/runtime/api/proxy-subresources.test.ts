@@ -116,6 +116,14 @@ test('[sig-network] Proxy version v1 A set of valid responses are returned for b
   }
 });
 
+test("a finished pod's address is not used, since it may be another pod's by now", async () => {
+  addPod('done', '127.0.0.1', [{ containerPort: plain.address().port }]);
+  addService('done', [{ addresses: ['127.0.0.1'], targetRef: { kind: 'Pod', name: 'done' } }]);
+  write('PATCH', `${namespace}/pods/done/status`, { status: { phase: 'Succeeded' } });
+  assert.is((await fetched(`${namespace}/pods/done/proxy/`)).status, 400);
+  assert.is((await fetched(`${namespace}/services/done:80/proxy/`)).status, 503);
+});
+
 test('a target may name a scheme and a port', async () => {
   for (const [target, status, body] of [
     [`${namespace}/pods/https:web:tls`, 200, 'secure'],
