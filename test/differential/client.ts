@@ -19,7 +19,10 @@ export async function connect(kubeconfig) {
     const payload = body === undefined ? '' : JSON.stringify(body);
     const outgoing = request(config.getCurrentCluster().server + path, {
       ...credentials, method, signal: AbortSignal.timeout(timeoutMs),
-      headers: { ...credentials.headers, 'content-type': 'application/json', 'user-agent': 'differential', ...headers },
+      headers: {
+        ...credentials.headers, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload),
+        'user-agent': 'differential', ...headers,
+      },
     });
     outgoing.end(payload);
     return (await once(outgoing, 'response'))[0];

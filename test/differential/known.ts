@@ -6,10 +6,6 @@ export const known = [
     matches: [/body\.items\.0\.(apiVersion|kind):/],
   },
   {
-    reason: 'deleting a collection returns a Status, as the OpenAPI schema says, not the list',
-    matches: [/\[delete collection\] body/],
-  },
-  {
     reason: "empty and absent fields are not converted into each other, as Go's encoder does",
     matches: [
       /: Shoal (undefined|\[\]), Kubernetes (null|""|0|([{},]|"\w+":|null|""|0)+)$/,
@@ -62,6 +58,11 @@ export const known = [
   {
     reason: 'a pod that needs no grace period is removed in one write, without being marked first',
     matches: [/^Pod \[delete\] body\.metadata\.deletionTimestamp/],
+  },
+  { reason: 'replicas leave a dead node after 5 s, not 300 s', matches: [/tolerationSeconds: Shoal 5, Kubernetes 300$/] },
+  {
+    reason: "a container's status doesn't list its mounts, which only tells whether they are recursively read-only",
+    matches: [/ontainerStatuses\.\d+\.volumeMounts: Shoal undefined/],
   },
   { reason: 'Shoal comes with a default StorageClass', matches: [/storageClassName: Shoal "local"/] },
   {

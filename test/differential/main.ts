@@ -1,7 +1,8 @@
-// Sends the same requests to Shoal and to Kubernetes and prints what differs. Exits with 1 if a difference is
-// not listed in known.ts. Use throwaway clusters: it creates and deletes objects of every kind.
+// Sends the same requests, and then the same sequences of changes, to Shoal and to Kubernetes and prints what differs.
+// Exits with 1 if a difference is not listed in known.ts. Use throwaway clusters with one node each: it creates and
+// deletes objects of every kind. PATTERN picks kinds, and sequences by their names, which start with `sequence`.
 //
-//     npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [KIND_PATTERN]
+//     npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]
 
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
@@ -10,10 +11,12 @@ import { differences, normalize } from './compare.ts';
 import { workloadEvents } from './events.ts';
 import { known } from './known.ts';
 import { exercise, groupPath } from './requests.ts';
+import { sequences } from './sequences/cases.ts';
+import { runSequence } from './sequences/run.ts';
 
 const [shoalConfig, kubernetesConfig, pattern = ''] = process.argv.slice(2);
 if (kubernetesConfig === undefined) {
-  console.error('usage: npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [KIND_PATTERN]');
+  console.error('usage: npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]');
   process.exit(2);
 }
 const clients = await Promise.all([shoalConfig, kubernetesConfig].map(connect));
@@ -22,6 +25,7 @@ const samples = ['kinds/lifecycles.yaml', 'differential/objects.yaml']
   .flatMap((file) => parseAllDocuments(readFileSync(`test/data/${file}`, 'utf8')).map((document) => document.toJS()))
   .filter(({ object }) => new RegExp(pattern).test(object.kind));
 
+const sequencesAtOnce = 6;
 const seen = new Set();
 const explained = new Map();
 let unexplained = 0;
@@ -32,14 +36,19 @@ function report(kind, step, shoal, kubernetes) {
   for (const difference of differences(shoal, kubernetes)) {
     if (seen.has(kind + difference)) continue;
     seen.add(kind + difference);
-    const line = `${kind} [${step}] ${difference}`;
-    const reason = known.find(({ matches }) => matches.some((match) => match.test(line)))?.reason;
-    if (reason === undefined) {
-      unexplained += 1;
-      console.log(line);
-    } else {
-      explained.set(reason, (explained.get(reason) ?? 0) + 1);
-    }
+    count(`${kind} [${step}] ${difference}`);
+  }
+}
+
+const reasonFor = (line) => known.find(({ matches }) => matches.some((match) => match.test(line)))?.reason;
+
+function count(line) {
+  const reason = reasonFor(line);
+  if (reason === undefined) {
+    unexplained += 1;
+    console.log(line);
+  } else {
+    explained.set(reason, (explained.get(reason) ?? 0) + 1);
   }
 }
 
@@ -77,7 +86,14 @@ for (const sample of samples) {
 }
 if (new RegExp(pattern).test('Event')) report('Event', 'workloads', ...await inNamespace(workloadEvents));
 
-for (const [reason, count] of explained) console.log(`known (${count}): ${reason}`);
+const picked = sequences.filter(({ name }) => new RegExp(pattern).test(`sequence ${name}`)), waiting = picked.entries();
+const judge = { isKnown: (line) => reasonFor(line) !== undefined, report: count }, runId = Date.now().toString(36);
+await Promise.all(Array.from({ length: sequencesAtOnce }, async () => {
+  for (const [at, sequence] of waiting) await runSequence(clients, sequence, `diff-${runId}-${at}x`, judge);
+}));
+
+for (const [reason, times] of explained) console.log(`known (${times}): ${reason}`);
 const kinds = new Set(samples.map(({ object }) => object.kind)).size;
-console.log(`${requests} requests for ${kinds} kinds: ${unexplained} unexplained differences`);
+const changes = picked.flatMap(({ steps }) => steps).length;
+console.log(`${requests} requests for ${kinds} kinds, ${changes} changes in ${picked.length} sequences: ${unexplained} unexplained differences`);
 process.exit(unexplained === 0 ? 0 : 1);
