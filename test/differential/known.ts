@@ -9,7 +9,7 @@ export const known = [
     reason: "empty and absent fields are not converted into each other, as Go's encoder does",
     matches: [
       /: Shoal (undefined|\[\]), Kubernetes (null|""|0|([{},]|"\w+":|null|""|0)+)$/,
-      /: Shoal 0, Kubernetes undefined$/,
+      /: Shoal 0, Kubernetes undefined$/, /\.endpoints: Shoal \[\], Kubernetes undefined$/,
     ],
   },
   {
@@ -34,7 +34,7 @@ export const known = [
   },
   {
     reason: 'no bookkeeping for features that Shoal lacks: CSI drivers, changing the Service range, beta DaemonSets',
-    matches: [/vac-protection/, /^CSIDriver .*generation/, /^(ServiceCIDR|VolumeAttributesClass) \[delete\]/, /daemonset\.template\.generation/],
+    matches: [/vac-protection/, /^CSIDriver .*generation/, /^(ServiceCIDR|VolumeAttributesClass) \[delete\]/, /daemonset\.template\.generation|pod-template-generation/],
   },
   {
     reason: 'names of Events and disruption budgets must be DNS subdomains, like those of other kinds',
@@ -64,6 +64,12 @@ export const known = [
     reason: "a container's status doesn't list its mounts, which only tells whether they are recursively read-only",
     matches: [/ontainerStatuses\.\d+\.volumeMounts: Shoal undefined/],
   },
+  {
+    reason: "a container's status shows its resources before it starts, and spelled as in the spec",
+    matches: [/ontainerStatuses\.\d+\.resources(: Shoal \{\}, Kubernetes undefined|\..*: Shoal "67108864", Kubernetes "64Mi")$/],
+  },
+  { reason: 'an EndpointSlice whose ports change is replaced, not updated', matches: [/EndpointSlice\/.*\.metadata\.generation:/] },
+  { reason: 'suspending a Job clears its startTime, which resuming resets in both', matches: [/^Job: suspend.*status\.startTime: Shoal undefined/] },
   { reason: 'Shoal comes with a default StorageClass', matches: [/storageClassName: Shoal "local"/] },
   {
     reason: 'not supported yet',

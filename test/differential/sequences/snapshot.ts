@@ -11,7 +11,7 @@ const products: Readonly<Record<string, readonly string[]>> = {
 
 /** The kinds that these steps can affect. */
 export const kindsOf = (steps: readonly Step[]): readonly string[] =>
-  [...new Set(steps.flatMap(({ kind }) => [kind, ...products[kind] ?? []]))].filter((kind) => !kind.startsWith('Validating'));
+  [...new Set(steps.flatMap(({ kind }) => [kind, ...products[kind] ?? []]))].filter((kind) => !/^(Validating|Namespace)/.test(kind));
 
 const dropped = new Set([
   'uid', 'resourceVersion', 'namespace', 'generateName', 'fieldsType', 'time', 'lastProbeTime', 'lastUpdateTime',

@@ -18,7 +18,7 @@ import { claimable, get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { claim } from '../claim.ts';
-import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
+import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
 import { nothing } from '../controller.ts';
 import { separateSteps, warningOf } from '../steps.ts';
 import {
@@ -317,7 +317,16 @@ function createNewSet(state: State, rollout: Rollout, context: ReconcileContext)
     ...(next === null ? [] : [updateOp(resources.deployments, deployment, next)]),
   ];
   const refused = warningOf(deployment, 'ReplicaSetCreateError', `Failed to create new replica set "${setName}": `);
-  return { steps: [{ ops, notes, refused }] };
+  return { steps: [{ ops, notes, refused }, ...failureSteps(deployment, refused, context)] };
+}
+
+/** Says in the Deployment's status that its new ReplicaSet was refused. */
+function failureSteps(deployment: Deployment, { reason, message }: Note, context: ReconcileContext): readonly Step[] {
+  if (context.refusal === null || !hasDeadline(deployment)) return [];
+  const failed = { type: 'Progressing', status: 'False', reason, message: `${message}${context.refusal.message}` } as const;
+  const conditions = withStamped(deployment.status?.conditions, failed, context.nowWallMs);
+  if (conditions === deployment.status?.conditions) return [];
+  return [{ ops: [updateOp(resources.deployments, deployment, { ...deployment, status: { ...deployment.status, conditions } })] }];
 }
 
 /** Makes the current set the newest revision, and the Deployment say so; null if it does already. */

@@ -147,6 +147,17 @@ test("a mutating webhook changes a controller's writes, but can't make it loop",
   assert.ok(asked.length < 15, `${asked.length} calls`);
 });
 
+test('a Deployment says why its ReplicaSet is refused, until it is allowed', () => {
+  const cluster = createCluster(1), progress = () => cluster.get('deployments', 'web').status.conditions.find(({ type }) => type === 'Progressing');
+  let allowed = false;
+  webhook(cluster, 'Validating', ['CREATE'], ['replicasets'], () => ({ allowed }));
+  cluster.create(workload('Deployment', 'web'));
+  assert.equal([progress().status, progress().reason], ['False', 'ReplicaSetCreateError']);
+  allowed = true;
+  cluster.world.run(5_000);
+  assert.equal([progress().status, cluster.all('pods').length], ['True', 1]);
+});
+
 test("pruning a Deployment's history respects finalizers", () => {
   const cluster = createCluster(1);
   cluster.create(workload('Deployment', 'web', { revisionHistoryLimit: 0 }));
