@@ -161,7 +161,8 @@ function conditionsOf(
 ): readonly Condition[] {
   const { facts: { pod }, verdict } = view;
   const sandbox = currentSandbox(view.facts);
-  const hasSandbox = sandbox?.fact.running === true;
+  // A finished pod's status is final, and its sandbox is about to be stopped.
+  const hasSandbox = sandbox?.fact.running === true && phase !== 'Succeeded' && phase !== 'Failed';
   let conditions = before;
   const set = (condition: Condition): void => {
     conditions = withCondition(conditions, { ...condition, ...observed(pod) }, now);
