@@ -26,13 +26,17 @@ export interface Probers {
   /** Sorted by name. */
   readonly all: readonly Prober[];
   readonly positions: ReadonlyMap<string, number>;
+  /** By node, those that report a broken path to it. */
+  readonly reporters: ReadonlyMap<string, readonly Prober[]>;
 }
 
 export function probersIn(state: State): Probers {
   const nodes = list<Node>(state, resources.nodes), known = cache.get(nodes);
   if (known !== undefined) return known;
   const all = nodes.flatMap((node) => proberOf(node) ?? []);
-  const probers = { all, positions: new Map(all.map(({ node }, at) => [node, at])) };
+  const reporters = new Map<string, readonly Prober[]>();
+  for (const prober of all) for (const { node } of prober.report.paths) reporters.set(node, [...reporters.get(node) ?? [], prober]);
+  const probers = { all, reporters, positions: new Map(all.map(({ node }, at) => [node, at])) };
   cache.set(nodes, probers);
   return probers;
 }

@@ -1,6 +1,7 @@
 // This node's view of its paths: runs the rounds of probes and the connection tests, and keeps their verdicts.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
+import { checksIn } from '../../../cluster/objects/node-checks.ts';
 import { describePaths } from '../../../cluster/objects/path-report.ts';
 import type { BrokenPath } from '../../../cluster/objects/path-report.ts';
 import type { PathsPort, PathTarget } from '../../../cluster/ports/paths.ts';
@@ -64,17 +65,21 @@ export function createPathTracker(
       for (const [at, prober] of due.entries()) {
         const path = paths.get(prober.node), outcome = reply.results[at];
         if (path === undefined || outcome === undefined || statusOf(prober) !== 'alive') continue;
-        record(prober.node, afterTest(path, outcome, (groups[at]?.pods.length ?? 0) > 0));
+        const { beat } = services.liveness(prober.peer);
+        const isStarting = beat?.ready === false && checksIn(beat.reason).length === 0;
+        record(prober.node, afterTest(path, { outcome, triedPods: (groups[at]?.pods.length ?? 0) > 0, isStarting }));
       }
       tested();
     }), groups);
   }
 
   function nextTargets(): readonly Prober[] {
-    const { all, positions } = probersIn(services.state()), { name } = services.self;
+    const { all, positions, reporters } = probersIn(services.state()), { name } = services.self;
     const again = failing(), undecided = again.filter(({ node }) => paths.get(node)?.fault === null);
-    // Paths without a verdict go first, so that many broken ones don't delay the next verdict.
-    const repeated = [...new Set([...undecided, ...batchOf(again, round)])].slice(0, pathLimits.nodesPerRound);
+    // Paths without a verdict go first, so that many broken ones don't delay the next verdict. A node that
+    // reports this one needn't wait for its turn, which is far off in a large cluster.
+    const repeated = [...new Set([...undecided, ...batchOf(again, round), ...batchOf(reporters.get(name) ?? [], round)])]
+      .slice(0, pathLimits.nodesPerRound);
     const inTurn = batchOf(all, round, (positions.get(name) ?? 0) + 1);
     return [...new Set([...repeated, ...inTurn])].filter((prober) => prober.node !== name && statusOf(prober) !== 'dead');
   }

@@ -42,16 +42,25 @@ export function afterProbe(known: Path | undefined, outcome: ProbeOutcome): Path
 
 export const needsTest = ({ misses, testAtMisses }: Path): boolean => misses >= testAtMisses;
 
-/** `triedPods`: the test included pods of the node, and not only its probe address. */
-export function afterTest(path: Path, outcome: ConnectOutcome, triedPods: boolean): Path {
-  // A probe has passed since the test began.
-  if (!needsTest(path)) return path;
-  const fault = faultAfterTest(path, outcome, triedPods);
-  return { ...path, fault, testAtMisses: path.misses + (fault === null ? 1 : pathLimits.reconfirmRounds) };
+export interface Test {
+  readonly outcome: ConnectOutcome;
+  /** It included pods of the node, and not only its probe address. */
+  readonly triedPods: boolean;
+  /** The node's peer is still starting, so it may not answer probes yet. */
+  readonly isStarting?: boolean;
 }
 
-function faultAfterTest({ fault, misses }: Path, outcome: ConnectOutcome, triedPods: boolean): PathFault | null {
-  const once = (needed: number, next: PathFault): PathFault | null => (fault !== null || misses >= needed ? next : null);
+export function afterTest(path: Path, test: Test): Path {
+  // A probe has passed since the test began.
+  if (!needsTest(path)) return path;
+  const fault = faultAfterTest(path, test);
+  const wait = fault !== null ? pathLimits.reconfirmRounds : test.isStarting ? pathLimits.missesToConfirm : 1;
+  return { ...path, fault, testAtMisses: path.misses + wait };
+}
+
+function faultAfterTest({ fault, misses }: Path, { outcome, triedPods, isStarting }: Test): PathFault | null {
+  const once = (needed: number, next: PathFault): PathFault | null =>
+    (fault !== null || (misses >= needed && !isStarting) ? next : null);
   if (outcome === 'pod') return once(pathLimits.missesToReportDropped, 'ProbesDropped');
   if (outcome === 'host') return 'NotForwarded';
   // The verdict outlasts the pods that confirmed it, which move away because of it.

@@ -36,11 +36,19 @@ test('a path needs two good probes to recover, and a test that ends after one is
   let path;
   for (let miss = 0; miss < 3; miss++) path = afterProbe(path, { passed: 'none' });
   assert.equal([path.fault, needsTest(path)], [null, true]);
-  assert.is(afterTest(path, 'none', false).fault, null, 'without a pod to try, the peer may just be restarting');
-  const recovering = afterProbe(afterTest(path, 'none', true), { passed: 'all' });
+  assert.is(afterTest(path, { outcome: 'none' }).fault, null, 'without a pod to try, the peer may just be restarting');
+  const recovering = afterProbe(afterTest(path, { outcome: 'none', triedPods: true }), { passed: 'all' });
   assert.is(recovering.fault, 'Unreachable');
-  assert.is(afterTest(recovering, 'host', true), recovering);
+  assert.is(afterTest(recovering, { outcome: 'host' }), recovering);
   assert.is(afterProbe(recovering, { passed: 'all' }), null);
+});
+
+test('a peer that is still starting may leave probes unanswered, but its pods must answer', () => {
+  const path = { fault: null, misses: 60, testAtMisses: 60 };
+  const verdicts = (isStarting) => [['pod', true], ['none', false], ['none', true]]
+    .map(([outcome, triedPods]) => afterTest(path, { outcome, triedPods, isStarting }).fault);
+  assert.equal(verdicts(false), ['ProbesDropped', 'Unanswered', 'Unreachable']);
+  assert.equal(verdicts(true), [null, null, 'Unreachable']);
 });
 
 test('when most paths fail, only nodes whose pods were tried are skipped', () => {
