@@ -60,6 +60,8 @@ export interface PeerConfig {
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */
   readonly logBounds?: Partial<LogBounds>
     & { readonly logEntriesBeforeSnapshot?: number; readonly changesKept?: number };
+  /** Replaces `limits.leaderSilenceMs`. */
+  readonly electionTimeoutMs?: number | undefined;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
 }

@@ -12,6 +12,9 @@ import type { LogDescription } from '../../cluster/log/log.ts';
 import { membersOf } from '../../cluster/log/record.ts';
 import { rolledBackVoters, silentVoters } from '../../cluster/log/replicate.ts';
 import { isCaughtUp } from '../../cluster/log/role.ts';
+import { silenceTimeoutMs } from '../../cluster/log/timing.ts';
+import { single } from '../../cluster/metrics.ts';
+import type { Family } from '../../cluster/metrics.ts';
 import type {
   Entry, LogEffect, LogEvent, LogMember, LogRecovery, LogRole, SnapshotMeta,
 } from '../../cluster/protocol/log.ts';
@@ -25,6 +28,8 @@ import { keepChanges } from '../../cluster/state/watch.ts';
 import type { Batch } from './commands.ts';
 import { createCompaction } from './compaction.ts';
 import type { Core } from '../core/core.ts';
+import { traceLeaderChanges } from './leader-changes.ts';
+import { createWriteTimes } from './write-times.ts';
 import { createSnapshots } from './snapshots.ts';
 import type { Snapshot } from './snapshots.ts';
 import { levelOf } from '../../cluster/state/level.ts';
@@ -67,6 +72,7 @@ export interface Consensus {
   readIndex(done: (index: Index | null) => void): void;
   disk(event: LogDiskEvent): void;
   describe(): LogDescription;
+  families(): readonly Family[];
   /** Known only on the leader: voters that lost entries and are being refilled, and voters that don't answer. */
   rolledBack(): readonly PeerId[];
   silent(): readonly PeerId[];
@@ -88,7 +94,9 @@ export interface Consensus {
 export interface CommittedRange { readonly entries: readonly Entry[]; readonly prevTerm: Term }
 
 export function createConsensus(core: Core, recovery: LogRecovery, hooks: ConsensusHooks): Consensus {
-  const log = createLog({ self: core.self, bounds: core.config.logBounds ?? {} }, recovery, core.random);
+  const { logBounds: bounds = {}, electionTimeoutMs } = core.config;
+  const log = createLog({ self: core.self, bounds, electionTimeoutMs }, recovery, core.random);
+  const roleChanged = traceLeaderChanges(core, log), writeTimes = createWriteTimes(core, log.durable);
   const inbox: { readonly event: LogEvent; readonly batch: Batch | null }[] = [];
   const readers = new Map<number, (index: Index | null) => void>();
   let stepping = false, noting = false, broken = false, caughtUp = false;
@@ -126,6 +134,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       case 'role':
         core.trace('log', 'role', { role: effect.role, term: effect.term, leader: effect.leader,
           ready: effect.ready });
+        roleChanged();
         return hooks.role(effect);
       case 'members': return hooks.members(effect.members, effect.committed);
       case 'proposed': return;
@@ -249,7 +258,9 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     },
     disk(event) {
       switch (event.type) {
-        case 'persisted': return feed({ type: 'persisted', token: event.token });
+        case 'persisted':
+          writeTimes.persisted(event.token);
+          return feed({ type: 'persisted', token: event.token });
         case 'snapshot-saved':
           compaction.saved(event.index);
           return feed({ type: 'compacted', index: event.index });
@@ -258,6 +269,11 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       }
     },
     describe: () => describe(log, core.now()),
+    families: () => [
+      writeTimes.family(),
+      single('shoal_election_timeout_seconds', 'gauge', 'Current timeout for a silent leader, after adapting to delays.',
+        silenceTimeoutMs(log.timing, core.now()) / 1_000),
+    ],
     rolledBack: () => rolledBackVoters(log),
     silent: () => silentVoters(log),
     durable: () => log.durable.index,

@@ -7,6 +7,7 @@ import type { Index, PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { healthLimits } from '../../cluster/limits/health.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
+import type { Family } from '../../cluster/metrics.ts';
 import type { DiskRecovery } from '../../cluster/ports.ts';
 import type { FeedBatch } from '../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
@@ -27,6 +28,7 @@ import type { Progress } from './progress.ts';
 import { createReads } from './reads.ts';
 import type { Reads } from './reads.ts';
 import { createRetiring } from './retiring.ts';
+import { createRoundTrips } from './round-trips.ts';
 import { createSpread } from './spread.ts';
 import type { Spread, SpreadHooks } from './spread.ts';
 import { peerStatus, unreachableVoters } from './status.ts';
@@ -67,6 +69,7 @@ export interface Replication {
   isFlapping(peer: PeerId): boolean;
   unreachableVoters(): string[];
   status(phase: string): PeerStatus;
+  families(): readonly Family[];
 }
 
 /** What the log and gossip tell the membership subsystem. */
@@ -109,6 +112,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   const timeline = createTimeline(core);
   const lag = createLagTracker();
   const flaps = createFlapTracker();
+  const roundTrips = createRoundTrips(core);
   const consensus = createConsensus(core, recovery.log, {
     send,
     committed(entries, applied) {
@@ -132,7 +136,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     failed: (message) => core.defer(() => hooks.failed(message)),
   });
   const spread = createSpread(core, consensus, {
-    send,
+    send: (to, sent) => send(to, sent.kind === 'gossip' ? { ...sent, message: roundTrips.sending(to, sent.message) } : sent),
     liveness(peer, status) {
       timeline.liveness(peer, status);
       flaps.liveness(peer, status, core.now());
@@ -240,6 +244,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   function receive(from: PeerId, message: ReplicationMessage): void {
+    if (message.kind === 'gossip') roundTrips.received(from, message.message);
     switch (message.kind) {
       case 'log': return consensus.feed({ type: 'message', from, message: message.message });
       case 'gossip': case 'repair': return spread.message(from, message.message, message.kind);
@@ -279,6 +284,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     setMembers(members) {
       lag.retain(members);
       flaps.retain(members);
+      roundTrips.members(members);
       timeline.members(members);
       spread.members(members);
       reviewTarget();
@@ -290,6 +296,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       if (batch.term >= view.term && core.state.revision >= batch.first - 1) progress.current();
     },
     disconnected(peer) {
+      consensus.feed({ type: 'disconnected', peer });
       lag.disconnected(peer);
       retiring.disconnected(peer);
     },
@@ -302,7 +309,9 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
       const failing = new Set([...consensus.rolledBack(), ...consensus.silent()]);
       const keepsUp = (peer: PeerId): boolean => lag.keepsUp(peer) && !failing.has(peer);
       const log = { ...consensus.describe(), leader: reachableLeader() };
-      return peerStatus(core, log, phase, leaderHeardMs, spread.liveness, keepsUp);
+      const status = peerStatus(core, log, phase, leaderHeardMs, spread.liveness, keepsUp);
+      return { ...status, problems: [...status.problems, ...roundTrips.problems()] };
     },
+    families: () => [...consensus.families(), ...roundTrips.families()],
   };
 }

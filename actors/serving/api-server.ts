@@ -101,7 +101,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () => metricsPage(core, {
       status,
-      requests: figures.families,
+      requests: () => [...figures.families(), ...replication.families()],
       runtime: () => [...dependencies.runtimeMetrics(), ...dependencies.paths?.families() ?? []],
       workers: () => ({ kubelet: kubelet.figures(), leader: dependencies.leaderFigures() }),
     }),

@@ -14,8 +14,8 @@ import {
   answer, beginProbe, createProbing, endProbe, expireRelays, probeIndirectly, tellAtOnce,
 } from './probe.ts';
 import { createRumours, forget, tell, tellBeat } from './rumours.ts';
-import { deadlineOf } from './suspicion.ts';
-import type { Beat, GossipEffect, GossipEvent, GossipMessage, GossipTimer, Liveness } from '../protocol/gossip.ts';
+import { deadlineOf, suspicionMsMin } from './suspicion.ts';
+import type { Beat, GossipEffect, GossipEvent, GossipMessage, GossipTimer, Liveness, Rumour } from '../protocol/gossip.ts';
 import { clusterSize, hear, hearBeat, riseAsKept, saysMore, tellOwn } from './view.ts';
 import type { Membership, Turn } from './view.ts';
 
@@ -99,9 +99,22 @@ function receive(m: Membership, from: PeerId, message: GossipMessage, turn: Turn
   remind(m, from, message);
   // First: a rumour that says no more than a beat is not told on.
   for (const beat of message.beats) hearBeat(m, beat, turn);
-  for (const rumour of message.rumours) hear(m, rumour, turn);
+  for (const rumour of message.rumours) hear(m, credible(m, rumour, turn), turn);
   // After the rumours: a refutation rides on the very answer.
   answer(m, from, message, turn);
+}
+
+/**
+ * A member that was cut off has declared everyone else dead, and says so when it returns. So a death is believed only
+ * once this peer has suspected the member for long enough to hear a refutation. Until then it counts as suspicion.
+ */
+function credible(m: Membership, rumour: Rumour, turn: Turn): Rumour {
+  const view = m.peers.get(rumour.peer);
+  if (rumour.status !== 'dead' || view === undefined || view.status === 'dead') return rumour;
+  const suspicion = m.suspicions.get(rumour.peer);
+  const isRipe = suspicion?.incarnation === rumour.incarnation && turn.now - suspicion.startMs >= suspicionMsMin(clusterSize(m));
+  if (isRipe) return rumour;
+  return { ...rumour, status: 'suspect' };
 }
 
 /**

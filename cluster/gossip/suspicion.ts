@@ -32,9 +32,13 @@ export function confirm(suspicion: Suspicion, from: PeerId): boolean {
   return true;
 }
 
+/** The least time that a suspect has to refute. */
+export const suspicionMsMin = (size: number): number =>
+  limits.suspicionMultiplier * Math.log10(size + 1) * limits.probeIntervalMs;
+
 /** When the suspect counts as dead, in a cluster of `size` members. */
 export function deadlineOf(suspicion: Suspicion, size: number): number {
-  const min = limits.suspicionMultiplier * Math.log10(size + 1) * limits.probeIntervalMs;
+  const min = suspicionMsMin(size);
   const max = limits.suspicionMaxMultiplier * min;
   // Of two members nobody can confirm: the suspect gets the longest time.
   const needed = Math.max(1, Math.min(limits.suspicionConfirmations, size - 2));

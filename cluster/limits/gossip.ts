@@ -28,6 +28,11 @@ export const gossipLimits = {
   /** Refutations that a peer makes while its disk has not synced the first: a new run begins above them. */
   refutationsUnsyncedMax: 64,
   beatIntervalMs: 2_000,
+  /** Clocks that differ by this much are reported, until they differ by less than the second bound. */
+  clockSkewWarningMs: 3_000,
+  clockSkewClearMs: 2_000,
+  /** A clock is read to within half a round trip. Slower pings are not used for it. */
+  clockSampleRoundTripMsMax: 1_000,
   membersMax: 1_000,
   /** The leader collects committed entries this long before it publishes a batch. */
   feedBatchMs: 20,

@@ -2,14 +2,37 @@
 
 export const logLimits = {
   /**
-   * A follower that hears nothing for a random time in this range asks for an election. Three heartbeats at
-   * least.
+   * A voter without a leader asks for an election after a random time in this range. The minimum is also how long it
+   * refuses votes after hearing a leader. Leases rest on that, so it is the same in every release and has no setting.
    */
   electionTimeoutMsMin: 600,
   electionTimeoutMsMax: 1200,
   heartbeatMs: 200,
-  /** A leader whose disk owes it a write for so long lets one lead whose disk has it. */
-  slowDiskMs: 2_000,
+  /** That range doubles with each election that fails, up to this factor, so that slow disks get time to vote. */
+  electionBackoffMax: 4,
+  /** Followers ask for an election in turn, this far apart, so that they don't split the vote. */
+  electionStaggerMs: 150,
+  /** The first one waits this long more, because the others may have heard the leader a little later. */
+  electionSlackMs: 50,
+  /** The default of `--election-timeout`. It outlasts a pause of 1.5 s, and leaves a second of a 3 s failover. */
+  leaderSilenceMs: 1_800,
+  /** Delays raise the timeout to this at most, well within the shortest fencing lease. A longer gap is an outage. */
+  leaderSilenceMsMax: 5_000,
+  /** The highest `--election-timeout`. */
+  leaderSilenceSettingMsMax: 60_000,
+  /** The timeout is at least this many times the longest recent gap between heartbeats. */
+  delayMargin: 2,
+  /** The longest gap is forgotten within about half a minute. */
+  delayFadeMsPerSecond: 50,
+  /** A timer that is this late shows that the peer itself was stalled. */
+  stallMsMin: 250,
+  /** After a stall, a peer gives others two heartbeats' time to be heard. */
+  stallGraceMs: 400,
+  /** A disk that takes this long for a write is stuck. A leader then hands over to a voter that has stored it. */
+  slowDiskMs: 3_000,
+  /** A write that takes this long is logged, as in etcd, but no more often than the interval. */
+  slowWriteMs: 1_000,
+  slowWriteNoticeIntervalMs: 10_000,
   /** A peer logs which voters it needs after this long without a leader: longer than a restart takes to connect. */
   quorumNoticeMs: 8_000,
   /** A peer that reaches enough voters logs that they elect nobody after this long: several failed elections. */

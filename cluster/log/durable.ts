@@ -13,7 +13,9 @@ export interface Durable {
   /** The last token handed out, and the last one acknowledged. */
   lastToken: number;
   persistedToken: number;
-  /** Own entries up to here are on stable storage. Only ever counted by a leader, whose log never shrinks. */
+  /** The token of the latest write of term and vote. */
+  hardToken: number;
+  /** The entries in memory are on stable storage up to here. */
   index: Index;
   /** Writes under way: once `token` is acknowledged, the log is durable up to `index`. */
   writes: { readonly token: number; readonly sinceMs: number; index: Index }[];
@@ -28,7 +30,7 @@ export interface Durable {
 
 export function createDurable(index: Index): Durable {
   return {
-    lastToken: 0, persistedToken: 0, index, writes: [], held: [],
+    lastToken: 0, persistedToken: 0, hardToken: 0, index, writes: [], held: [],
     hardChanged: false, truncateAfter: null, unsaved: [], snapshot: null, replies: [],
   };
 }
@@ -41,6 +43,13 @@ export function send(log: Log, to: PeerId, message: LogMessage): void {
 /** Sends as soon as everything that this log has said and written so far is durable. */
 export function sendDurably(log: Log, to: PeerId, message: LogMessage): void {
   log.durable.replies.push({ to, message });
+}
+
+/** For a message that promises no more than what is stored: it waits for the disk only while the term is new. */
+export function sendInTerm(log: Log, to: PeerId, message: LogMessage): void {
+  const { hardChanged, hardToken, persistedToken } = log.durable;
+  if (hardChanged || persistedToken < hardToken) sendDurably(log, to, message);
+  else send(log, to, message);
 }
 
 /** The token that will cover what this step has changed. */
@@ -57,6 +66,11 @@ export function noteTruncated(log: Log, after: Index): void {
   const { durable } = log;
   durable.truncateAfter = toIndex(Math.min(durable.truncateAfter ?? after, after));
   durable.unsaved = durable.unsaved.filter((entry) => entry.index <= after);
+  noteReplaced(log, after);
+}
+
+/** What the disk holds after this index is no longer part of the log. */
+export function noteReplaced({ durable }: Log, after: Index): void {
   durable.index = toIndex(Math.min(durable.index, after));
   for (const write of durable.writes) write.index = toIndex(Math.min(write.index, after));
 }
@@ -66,6 +80,7 @@ export function flush(log: Log): void {
   const { durable, out } = log;
   if (hasChanges(durable)) {
     durable.lastToken += 1;
+    if (durable.hardChanged) durable.hardToken = durable.lastToken;
     out.push(takeChanges(log, durable.lastToken));
     durable.writes.push({ token: durable.lastToken, sinceMs: log.nowMs, index: log.entries.lastIndex });
   }

@@ -16,7 +16,10 @@ import { lastConfig } from './members.ts';
 import { appendEntries } from './record.ts';
 import { createLeading, isLive, startRound } from './replicate.ts';
 import type { Progress } from './replicate.ts';
-import { becomeFollower, hearsLeader, isCaughtUp, isVoter, restartElectionTimer } from './role.ts';
+import {
+  armTimer, becomeFollower, electionDueMs, hearsLeader, isCaughtUp, isVoter, noteLoss, restartElectionTimer, trustsLeader,
+} from './role.ts';
+import { noteGone } from './timing.ts';
 import type { LogMessage } from '../protocol/log.ts';
 import { quorum } from './voters.ts';
 
@@ -25,22 +28,34 @@ type VoteReply = Extract<LogMessage, { readonly granted: boolean }>;
 
 export function onElectionTimer(log: Log): void {
   if (log.leading !== null || log.role === 'learner') return;
-  const restMs = log.quietSinceMs + log.electionTimeoutMs - log.nowMs;
-  if (restMs > 0) log.out.push({ type: 'arm', timer: 'election', ms: restMs });
+  const restMs = electionDueMs(log) - log.nowMs;
+  // The timer fires often, because its lateness is how a follower notices its own stalls.
+  if (restMs > 0) armTimer(log, 'election', Math.min(restMs, limits.electionTimeoutMsMin));
   else askFirst(log);
+}
+
+/** There is no point in waiting long for this peer. */
+export function onGone(log: Log, peer: PeerId, reason: 'closed' | 'resigned'): void {
+  if (peer !== log.leader && !isVoter(log, peer)) return;
+  noteGone(log.timing, peer, reason, log.nowMs);
+  if (peer === log.leader) onElectionTimer(log);
 }
 
 /** Pre-vote: would a quorum elect this peer? Nothing changes for anybody by the question. */
 function askFirst(log: Log): void {
+  noteLoss(log);
   log.role = 'pre-candidate';
   log.leader = null;
   log.votes.clear();
   restartElectionTimer(log);
   if (isVoter(log, log.self)) log.votes.set(log.self, true);
-  const { lastIndex, lastTerm } = log.entries;
-  const term = toTerm(log.term + 1);
-  for (const to of others(log)) sendDurably(log, to, { type: 'pre-vote', term, lastIndex, lastTerm });
+  for (const to of others(log)) sendPreVote(log, to);
   count(log);
+}
+
+function sendPreVote(log: Log, to: PeerId): void {
+  const { lastIndex, lastTerm } = log.entries;
+  sendDurably(log, to, { type: 'pre-vote', term: toTerm(log.term + 1), lastIndex, lastTerm });
 }
 
 function campaign(log: Log, forced: boolean): void {
@@ -82,12 +97,13 @@ function count(log: Log): void {
 function becomeLeader(log: Log): void {
   log.role = 'leader';
   log.leader = log.self;
+  log.lastLedTerm = log.term;
   log.votes.clear();
   log.leading = createLeading(log);
   appendEntries(log, [{ index: log.leading.noop, term: log.term, kind: 'noop', data: new Uint8Array(0) }]);
   startRound(log);
   log.out.push({ type: 'disarm', timer: 'election' });
-  log.out.push({ type: 'arm', timer: 'heartbeat', ms: limits.heartbeatMs });
+  armTimer(log, 'heartbeat', limits.heartbeatMs);
 }
 
 const others = (log: Log): PeerId[] => lastConfig(log.configs).voters.filter((id) => id !== log.self);
@@ -97,6 +113,7 @@ const others = (log: Log): PeerId[] => lastConfig(log.configs).voters.filter((id
 /** Whether a request for votes is looked at at all; if not, it changes nothing here and gets no answer. */
 export function heedsVotes(log: Log, from: PeerId, message: VoteRequest): boolean {
   if (!isCaughtUp(log) || (message.forced !== true && hearsLeader(log))) return false;
+  if (message.type === 'pre-vote' && trustsLeader(log)) return false;
   const { members } = lastConfig(log.configs);
   if (members.length === 0) return false;
   // A stranger may be a member that was admitted by entries this peer has yet to get: then its log is longer.
@@ -107,6 +124,8 @@ export function onPreVote(log: Log, from: PeerId, message: VoteRequest): void {
   const granted = message.term > log.term && isUpToDate(log, message);
   const term = granted ? message.term : log.term;
   send(log, from, { type: 'pre-vote-reply', term, granted });
+  // The asker is behind and can't win. It may have ignored this peer's question because it still trusted the leader.
+  if (!isUpToDate(log, message) && log.role === 'pre-candidate' && !log.votes.has(from)) sendPreVote(log, from);
 }
 
 export function onVote(log: Log, from: PeerId, message: VoteRequest): void {
@@ -153,7 +172,7 @@ export function onTransfer(log: Log): void {
   }
   const to = bestSuccessor(log);
   if (to === null) log.out.push({ type: 'refused', what: 'transfer', reason: 'unsafe' });
-  else leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false };
+  else leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false, cause: 'handover' };
 }
 
 /** The most caught-up live voter; among equals the first by id. */
@@ -172,10 +191,10 @@ function bestSuccessor(log: Log): Progress | null {
 export function yieldToFasterDisk(log: Log): void {
   const { leading } = log, oldest = log.durable.writes[0];
   if (leading === null || leading.transfer !== null || oldest === undefined) return;
-  if (log.nowMs - oldest.sinceMs <= limits.slowDiskMs) return;
+  if (log.nowMs - oldest.sinceMs <= Math.max(limits.slowDiskMs, log.timing.silenceMsMin)) return;
   const to = bestSuccessor(log);
   if (to === null || to.match < oldest.index) return;
-  leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false };
+  leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false, cause: 'slow-disk' };
 }
 
 /** Once the successor has everything, it is asked to start its election. Until then nothing is appended. */
@@ -185,9 +204,12 @@ export function pursueTransfer(log: Log): void {
   const peer = log.leading.peers.find((each) => each.id === transfer.to);
   if (peer === undefined || log.nowMs - transfer.sinceMs > limits.electionTimeoutMsMin) {
     log.leading.transfer = null;
+    log.loss = null;
   } else if (!transfer.asked && peer.match === log.entries.lastIndex) {
     transfer.asked = true;
     log.leading.leaseGiven = true;
+    log.loss = null;
+    noteLoss(log, transfer.cause, log.nowMs - (log.durable.writes[0]?.sinceMs ?? log.nowMs));
     send(log, peer.id, { type: 'timeout-now', term: log.term });
   }
 }
@@ -198,11 +220,13 @@ export function departIfRemoved(log: Log): void {
   if (log.leading === null || config.index > log.entries.commit || config.voters.includes(log.self)) return;
   const to = bestSuccessor(log);
   if (to !== null) send(log, to.id, { type: 'timeout-now', term: log.term });
+  noteLoss(log, 'removed');
   becomeFollower(log, log.term, null);
 }
 
 export function onTimeoutNow(log: Log, from: PeerId, term: Term): void {
   if (log.role !== 'follower' || term !== log.term || !isVoter(log, log.self)) return;
   if (log.leader !== null && log.leader !== from) return;
+  noteLoss(log, 'handover');
   campaign(log, true);
 }

@@ -1,12 +1,13 @@
 // The follower's side: appends from the leader, and committed entries that come past it (the commit feed and
 // repair), for learners above all.
 // What always holds: what is committed here is never given up, whatever a message says; an answer that
-// promises entries leaves only once they are on disk.
+// promises entries leaves only once they are on disk; a heartbeat's answer claims only what is stored, and
+// doesn't wait for the rest.
 
 import { fail } from '../assert.ts';
 import { index as toIndex } from '../ids.ts';
 import type { PeerId, Term } from '../ids.ts';
-import { sendDurably } from './durable.ts';
+import { sendDurably, sendInTerm } from './durable.ts';
 import type { Log } from './log.ts';
 import { commitTo, mergeEntries, wellFormed } from './record.ts';
 import { becomeFollower, hear } from './role.ts';
@@ -25,7 +26,7 @@ export function onAppend(log: Log, from: PeerId, append: Append): void {
     const index = entries.lastOfTerm(prevIndex, prevTerm);
     const hintTerm = entries.termAt(index) ?? (0 as Term);
     const reply = { type: 'append-reply', term: log.term, ok: false, round, index, hintTerm } as const;
-    sendDurably(log, from, { ...reply, rejected: prevIndex });
+    sendInTerm(log, from, { ...reply, rejected: prevIndex });
     return;
   }
   // What is committed here is in the leader's log too: it agrees up to there, even if `prevIndex` is lower.
@@ -34,8 +35,9 @@ export function onAppend(log: Log, from: PeerId, append: Append): void {
   const agreed = Math.max(prevIndex + append.entries.length, entries.commit);
   commitTo(log, toIndex(Math.min(append.commit, agreed)));
   if (round === 0 && append.entries.length === 0) return;
-  const reply = { type: 'append-reply', term: log.term, ok: true, round } as const;
-  sendDurably(log, from, { ...reply, index: toIndex(agreed), hintTerm: 0 as Term });
+  const reply = { type: 'append-reply', term: log.term, ok: true, round, hintTerm: 0 as Term } as const;
+  if (append.entries.length > 0) sendDurably(log, from, { ...reply, index: toIndex(agreed) });
+  else sendInTerm(log, from, { ...reply, index: toIndex(Math.min(agreed, log.durable.index)) });
 }
 
 /** One leader a term: another that claims to be it is not believed. A learner's leader is hearsay. */

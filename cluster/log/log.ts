@@ -17,7 +17,7 @@ import { encodeMembers } from '../wire.ts';
 import { createDurable, flush, onPersisted, send, sendDurably } from './durable.ts';
 import type { Durable } from './durable.ts';
 import {
-  countOwnVote, departIfRemoved, heedsVotes, onElectionTimer, onPreVote, onPreVoteReply, onTimeoutNow,
+  countOwnVote, departIfRemoved, heedsVotes, onElectionTimer, onGone, onPreVote, onPreVoteReply, onTimeoutNow,
   onTransfer, onVote, onVoteReply, pursueTransfer, yieldToFasterDisk,
 } from './election.ts';
 import { Entries } from './entries.ts';
@@ -32,13 +32,15 @@ import {
 } from './replicate.ts';
 import type { Leading } from './replicate.ts';
 import { onRecover } from './recover.ts';
-import { becomeFollower, refreshRole } from './role.ts';
+import { armTimer, becomeFollower, noteLoss, refreshRole } from './role.ts';
 import {
   onLearnedSnapshot, onSnapshot, onSnapshotReady, onSnapshotReply, onSnapshotRetry,
 } from './snapshot.ts';
 import type { Incoming } from './snapshot.ts';
+import { createTiming, noteHeard, noteStall } from './timing.ts';
+import type { Timing } from './timing.ts';
 import type {
-  Entry, LogEffect, LogEvent, LogMember, LogMessage, LogRecovery, LogRole, LogTimer,
+  Entry, LeaderLoss, LogEffect, LogEvent, LogMember, LogMessage, LogRecovery, LogRole, LogTimer,
 } from '../protocol/log.ts';
 
 export { metaAt };
@@ -47,6 +49,8 @@ export interface LogConfig {
   readonly self: PeerId;
   /** Smaller bounds than those of `limits.ts`, so that a test meets them sooner. */
   readonly bounds?: Partial<LogBounds>;
+  /** Replaces `limits.leaderSilenceMs`. */
+  readonly electionTimeoutMs?: number | undefined;
 }
 
 export interface LogBounds {
@@ -71,9 +75,13 @@ export interface Log {
   leader: PeerId | null;
   /** When a leader was last heard, or this run began. */
   heardMs: number;
-  /** The election timer runs from here, this long. */
+  /** The election timer runs from here: this long without a leader, and as `timing` says with one. */
   quietSinceMs: number;
   electionTimeoutMs: number;
+  readonly timing: Timing;
+  /** The latest term known to have had a leader. */
+  lastLedTerm: Term;
+  loss: LeaderLoss | null;
   /** It joined when the log was committed up to here; before it has come that far, it does not vote. */
   votesFrom: Index;
   /** Candidates and pre-candidates: the answers so far. */
@@ -112,6 +120,7 @@ export function createLog(config: LogConfig, recovery: LogRecovery, random: Rand
     self: config.self, random, bounds: { ...defaultBounds, ...config.bounds }, nowMs: 0, started: false,
     term: torn ? entries.lastTerm : hard.term, vote: torn ? null : hard.vote, role: 'learner', leader: null,
     heardMs: -Infinity, quietSinceMs: 0, electionTimeoutMs: 0,
+    timing: createTiming(config.electionTimeoutMs), lastLedTerm: hard.term, loss: null,
     votesFrom: toIndex(0), votes: new Map(), voteToken: 0, entries,
     configs: [createConfig(snapshot.index, snapshot.members)],
     durable: createDurable(unsaved ? snapshot.index : entries.lastIndex),
@@ -144,6 +153,7 @@ export function emptyRecovery(): LogRecovery {
 export function step(log: Log, event: LogEvent, nowMs: number): LogEffect[] {
   log.nowMs = Math.max(log.nowMs, nowMs);
   if (!log.started) start(log);
+  noteStall(log.timing, log.nowMs);
   handle(log, event);
   evaluate(log);
   const { out } = log;
@@ -186,7 +196,7 @@ function start(log: Log): void {
   // Nobody else can lead: there is nothing to wait for.
   log.heardMs = -Infinity;
   log.electionTimeoutMs = 0;
-  log.out.push({ type: 'arm', timer: 'election', ms: 0 });
+  armTimer(log, 'election', 0);
 }
 
 function handle(log: Log, event: LogEvent): void {
@@ -197,7 +207,11 @@ function handle(log: Log, event: LogEvent): void {
       log.votesFrom = toIndex(Math.max(log.votesFrom, event.index));
       return;
     case 'timer': return onTimer(log, event.timer);
-    case 'message': return onMessage(log, event.from, event.message);
+    case 'message':
+      onMessage(log, event.from, event.message);
+      if (event.from !== log.leader || event.message.type !== 'pre-vote') log.timing.gone.delete(event.from);
+      return;
+    case 'disconnected': return onGone(log, event.peer, 'closed');
     case 'propose': return onPropose(log, event.data);
     case 'propose-config': return onProposeConfig(log, event.members, event.level);
     case 'persisted':
@@ -236,7 +250,9 @@ function onMessage(log: Log, from: PeerId, message: LogMessage): void {
   const { term } = message;
   if (from === log.self || !Number.isSafeInteger(term) || term < 0 || term > termMax) return;
   if (term < log.term) return onStaleMessage(log, from, message);
+  if (message.type === 'pre-vote' && from === log.leader && term > log.term) onGone(log, from, 'resigned');
   if ((message.type === 'vote' || message.type === 'pre-vote') && !heedsVotes(log, from, message)) return;
+  if (message.type === 'vote' && message.forced === true && term > log.term) noteLoss(log, 'handover');
   if (term > log.term && carriesTerm(message)) becomeFollower(log, term, null);
   switch (message.type) {
     case 'pre-vote': return onPreVote(log, from, message);
@@ -264,6 +280,7 @@ function onStaleMessage(log: Log, from: PeerId, message: LogMessage): void {
     case 'append':
     case 'snapshot': {
       const { round } = message, index = toIndex(0), hintTerm = toTerm(0);
+      noteHeard(log.timing, from, message.term, log.nowMs);
       return sendDurably(log, from, { type: 'append-reply', term, ok: false, round, index, hintTerm });
     }
     case 'pre-vote': return send(log, from, { type: 'pre-vote-reply', term, granted: false });

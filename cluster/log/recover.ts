@@ -15,7 +15,7 @@ import { limits } from '../limits.ts';
 import type { Log } from './log.ts';
 import { lastConfig, sortMembers } from './members.ts';
 import { appendEntries } from './record.ts';
-import { becomeFollower, isCaughtUp } from './role.ts';
+import { armTimer, becomeFollower, isCaughtUp } from './role.ts';
 import type { LogMember } from '../protocol/log.ts';
 
 /** How often the cluster was recovered, by its terms: each time begins a new stretch of them. */
@@ -44,5 +44,5 @@ export function onRecover(log: Log, members: readonly LogMember[]): void {
   // It is the only voter now: there is nobody to wait for.
   log.heardMs = -Infinity;
   log.electionTimeoutMs = 0;
-  log.out.push({ type: 'arm', timer: 'election', ms: 0 });
+  armTimer(log, 'election', 0);
 }

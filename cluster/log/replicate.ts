@@ -16,9 +16,10 @@ import type { Log } from './log.ts';
 import { lastConfig } from './members.ts';
 import type { PendingRead } from './read.ts';
 import { commitTo } from './record.ts';
-import { becomeFollower } from './role.ts';
+import { armTimer, becomeFollower, noteLoss } from './role.ts';
 import { askForSnapshot } from './snapshot.ts';
 import type { Transfer } from './snapshot.ts';
+import { giveUpAtMs, noteHeard, silenceTimeoutMs } from './timing.ts';
 import type { Entry, LogMessage } from '../protocol/log.ts';
 import { quorum, reachedByQuorum } from './voters.ts';
 
@@ -35,7 +36,7 @@ export interface Leading {
   uncommittedBytes: number;
   /** No entries are sent until the leader's own disk has this index. See `growsFromOne`. */
   storeBeforeSending: Index;
-  transfer: { readonly to: PeerId; readonly sinceMs: number; asked: boolean } | null;
+  transfer: { readonly to: PeerId; readonly sinceMs: number; asked: boolean; readonly cause: 'handover' | 'slow-disk' } | null;
   /** A successor was asked for an election that no lease keeps back: no lease for the rest of the term. */
   leaseGiven: boolean;
   /** Some follower is to hear of a commit soon. */
@@ -65,6 +66,8 @@ export interface Progress {
   hurried: Index;
   /** When it was last heard in this term; a new voter counts as heard when it comes. */
   heardMs: number;
+  /** When it last stored more, or had nothing to store. A voter whose disk is stuck still answers heartbeats. */
+  storedMs: number;
   /** The latest round it answered, and when that round began. */
   round: number;
   roundMs: number;
@@ -94,7 +97,7 @@ function createProgress(log: Log, id: PeerId): Progress {
   return {
     id, match: toIndex(0), next: toIndex(Math.max(log.entries.lastIndex, log.entries.base + 1)),
     state: 'probe', asked: false, inFlight: [], commit: toIndex(0), hurried: toIndex(0),
-    heardMs: log.nowMs, round: 0, roundMs: -Infinity, transfer: null, matchRound: 0, lostThrough: toIndex(0),
+    heardMs: log.nowMs, storedMs: log.nowMs, round: 0, roundMs: -Infinity, transfer: null, matchRound: 0, lostThrough: toIndex(0),
   };
 }
 
@@ -116,6 +119,7 @@ export function startRound(log: Log): number {
 export function noteAnswer(log: Log, peer: Progress, round: number): void {
   const leading = log.leading as Leading;
   peer.heardMs = log.nowMs;
+  noteHeard(log.timing, peer.id, log.term, log.nowMs);
   if (round <= peer.round || round > leading.round) return;
   peer.round = round;
   // Of one that is older than any lease it is forgotten when it began.
@@ -133,14 +137,24 @@ export function quorumOf(log: Log, own: number, value: (peer: Progress) => numbe
 }
 
 export function isLive(log: Log, peer: Progress): boolean {
-  return peer.round > 0 && log.nowMs - peer.heardMs <= limits.electionTimeoutMsMin;
+  return peer.round > 0 && isResponsive(log, peer);
 }
 
-/** Whether a quorum of `voters` was heard in the shortest time after which somebody else may be elected. */
+/** It has just been heard, and its disk is not stuck. A new voter counts until it has had time to answer. */
+function isResponsive({ nowMs }: Log, { heardMs, storedMs }: Progress): boolean {
+  return nowMs - heardMs <= limits.electionTimeoutMsMin && nowMs - storedMs <= limits.slowDiskMs;
+}
+
+/** Whether a quorum of `voters` has just been heard, and stores what it is sent. */
 export function hearsQuorum(log: Log, leading: Leading, voters: readonly PeerId[]): boolean {
-  const heard = new Map(leading.peers.map(({ id, heardMs }) => [id, heardMs])).set(log.self, log.nowMs);
-  const heardMs = reachedByQuorum(voters.map((id) => heard.get(id) ?? -Infinity));
-  return log.nowMs - heardMs <= limits.electionTimeoutMsMin;
+  const heard = new Set(leading.peers.filter((peer) => isResponsive(log, peer)).map(({ id }) => id)).add(log.self);
+  return voters.filter((id) => heard.has(id)).length >= quorum(voters.length);
+}
+
+/** Check-quorum: the leader gives up on its followers by the same rules as they give up on it. */
+function isFollowed(log: Log): boolean {
+  const { timing, nowMs } = log, timeoutMs = silenceTimeoutMs(timing, nowMs);
+  return nowMs <= quorumOf(log, nowMs, ({ id, heardMs }) => giveUpAtMs(timing, id, heardMs, timeoutMs));
 }
 
 /**
@@ -156,11 +170,12 @@ export function couldCommit(log: Log, leading: Leading, voters: readonly PeerId[
 export function onHeartbeatTimer(log: Log): void {
   const { leading } = log;
   if (leading === null) return;
-  if (!hearsQuorum(log, leading, lastConfig(log.configs).voters)) {
+  if (!isFollowed(log)) {
+    noteLoss(log, 'no-quorum', log.nowMs - quorumOf(log, log.nowMs, ({ heardMs }) => heardMs));
     becomeFollower(log, log.term, null);
     return;
   }
-  log.out.push({ type: 'arm', timer: 'heartbeat', ms: limits.heartbeatMs });
+  armTimer(log, 'heartbeat', limits.heartbeatMs);
   startRound(log);
   for (const peer of leading.peers) heartbeat(log, leading, peer);
 }
@@ -268,6 +283,7 @@ export function onAppendReply(
   if (!reply.ok) detectRollback(peer, reply.round, reply.rejected ?? 0);
   if (!reply.ok) return onRefused(log, peer, reply.index, reply.hintTerm, reply.rejected ?? 0);
   if (reply.index > log.entries.lastIndex) return;
+  if (reply.index > peer.match || reply.index === log.entries.lastIndex) peer.storedMs = log.nowMs;
   if (reply.index > peer.match) peer.matchRound = (log.leading as Leading).round;
   if (reply.index > peer.match) peer.match = reply.index;
   while (peer.inFlight.length > 0 && (peer.inFlight[0] ?? 0) <= reply.index) peer.inFlight.shift();

@@ -8,7 +8,7 @@
 import { index as toIndex } from '../ids.ts';
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
-import { noteTruncated, send, sendDurably } from './durable.ts';
+import { noteReplaced, noteTruncated, send, sendDurably } from './durable.ts';
 import { accepts } from './follow.ts';
 import type { Log } from './log.ts';
 import { createConfig } from './members.ts';
@@ -207,6 +207,7 @@ function restore(log: Log, meta: SnapshotMeta, data: Uint8Array): void {
   }
   const after: Index = log.entries.lastIndex >= meta.index ? toIndex(meta.index - 1) : log.entries.lastIndex;
   if (after < log.entries.lastIndex) noteTruncated(log, after);
+  noteReplaced(log, log.entries.commit);
   log.durable.unsaved = [];
   log.durable.snapshot = { meta, data };
   log.entries = new Entries(meta, []);

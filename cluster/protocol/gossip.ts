@@ -37,6 +37,8 @@ export type GossipMessage =
   | {
       readonly type: 'ping' | 'ack' | 'nack'; readonly sequence: number;
       readonly rumours: readonly Rumour[]; readonly beats: readonly Beat[];
+      /** The sender's wall clock. Only in acks, and only from feature level 3: older releases reject the field. */
+      readonly wallMs?: number;
     }
   | { readonly type: 'ping-request'; readonly sequence: number; readonly target: PeerId;
       readonly rumours: readonly Rumour[]; readonly beats: readonly Beat[] };

@@ -79,6 +79,16 @@ export type LogMessage =
   /** The leader asks a caught-up voter to start an election at once (a leader that leaves). */
   | { readonly type: 'timeout-now'; readonly term: Term };
 
+/** Why a leader was lost, as far as one peer can tell. */
+export interface LeaderLoss {
+  readonly leader: PeerId;
+  readonly term: Term;
+  /** A leader knows `no-quorum`, `slow-disk` and `removed` of itself; its followers see `resigned` or `handover`. */
+  readonly cause: 'closed' | 'silent' | 'resigned' | 'handover' | 'no-quorum' | 'slow-disk' | 'removed' | 'superseded';
+  /** How long the silence or the write had lasted. */
+  readonly afterMs: number;
+}
+
 export type LogTimer = 'election' | 'heartbeat' | 'notice' | 'snapshot-retry';
 
 export type LogEvent =
@@ -91,6 +101,8 @@ export type LogEvent =
   | { readonly type: 'joined'; readonly term: Term; readonly index: Index }
   | { readonly type: 'timer'; readonly timer: LogTimer }
   | { readonly type: 'message'; readonly from: PeerId; readonly message: LogMessage }
+  /** The last connection to this peer closed. */
+  | { readonly type: 'disconnected'; readonly peer: PeerId }
   /** Many proposals may come in one event: they share one disk write and one append per follower. */
   | { readonly type: 'propose'; readonly data: readonly Uint8Array[] }
   /** Replace one member's record or voter flag, add or remove one member. One at a time; see `voters.ts`. */

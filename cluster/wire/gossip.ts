@@ -29,7 +29,8 @@ export function packGossipMessage(m: GossipMessage): Plain {
   const target = m.type === 'ping-request' ? m.target : null;
   const rumours = m.rumours.flatMap(
     (r): Plain[] => [r.peer, statuses.indexOf(r.status), r.incarnation, r.from]);
-  return [type, m.sequence, target, rumours, m.beats.map(packBeat)];
+  const clock = m.type === 'ack' && m.wallMs !== undefined ? [m.wallMs] : [];
+  return [type, m.sequence, target, rumours, m.beats.map(packBeat), ...clock];
 }
 
 export function readGossipMessage(fields: Fields): GossipMessage {
@@ -40,6 +41,7 @@ export function readGossipMessage(fields: Fields): GossipMessage {
   const beats = fields.list('beats', limits.beatsPerMessage, readBeat);
   if (type !== 'ping-request') {
     if (target !== null) malformed(`a ${type} has no target`);
+    if (type === 'ack' && fields.left > 0) return { type, sequence, rumours, beats, wallMs: fields.integer('wallMs') };
     return { type, sequence, rumours, beats };
   }
   if (target === null) malformed('target is missing');

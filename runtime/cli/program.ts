@@ -28,6 +28,7 @@ import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
 import { evictionHard, systemReserved } from './resource-flags.ts';
 import { addUpgrade } from './upgrade.ts';
 import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
+import { addElectionFlags } from './election-flags.ts';
 import { kubeletFlags } from './kubelet-flags.ts';
 
 const program = new Command('shoal')
@@ -81,7 +82,7 @@ function peerFlags(command: Command): Command {
     .option('--audit-log-maxsize <MB>', 'rotate the audit log at this size (default: 100)',
       number)
     .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
-  return addBackupFlags(addNetworkFlags(kubeletFlags(common)));
+  return addBackupFlags(addNetworkFlags(kubeletFlags(addElectionFlags(common))));
 }
 
 function endpointOption(): Option {

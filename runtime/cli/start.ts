@@ -31,10 +31,11 @@ import { removePods } from '../admin/remove-pods.ts';
 import { backupSettings } from './backup-flags.ts';
 import type { BackupFlags } from './backup-flags.ts';
 import type { Schedule } from '../admin/backup/schedule.ts';
+import type { ElectionFlags } from './election-flags.ts';
 import { mergeKubeletFlags } from './kubelet-flags.ts';
 import type { KubeletFlags } from './kubelet-flags.ts';
 
-export interface StartFlags extends KubeletFlags, BackupFlags, LogSettings, NetworkFlags {
+export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, LogSettings, NetworkFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -118,6 +119,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     evictionHard: flags.evictionHard ?? known.evictionHard,
     shutdownGraceMs: flags.shutdownGracePeriod ?? known.shutdownGraceMs,
     shutdownCriticalGraceMs: flags.shutdownGracePeriodCriticalPods ?? known.shutdownCriticalGraceMs,
+    electionTimeoutMs: flags.electionTimeout ?? known.electionTimeoutMs,
     logLevel: flags.logLevel ?? known.logLevel,
     logFormat: flags.logFormat ?? known.logFormat,
     runtime: flags.runtime ?? known.runtime,

@@ -137,6 +137,8 @@ export async function startPeer(dir: string, given: Settings,
   let caughtUp = false;
   const lifecycle = (event: Lifecycle): void => {
     if (event.type === 'durable') return become('member');
+    // The log traces changes of leader itself, with their causes.
+    if (event.type === 'leader') return;
     atLevel(log, levelOf(event))(describe(event));
     if (event.type === 'caught-up') caughtUp = true;
     if (event.type === 'caught-up' && peer.log().members.length === 2) {
@@ -284,6 +286,7 @@ function peerConfig(dir: string, settings: Settings,
       osImage: osImage(), kernelVersion: release(), ...machineIds(),
       containerRuntimeVersion: containers.version,
     },
+    electionTimeoutMs: settings.electionTimeoutMs,
     join: settings.join, peers: settings.peers ?? [],
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
@@ -326,15 +329,13 @@ function levelOf(event: Lifecycle): LogLevel {
   return event.type === 'isolated' ? 'warn' : 'info';
 }
 
-function describe(event: Exclude<Lifecycle, { type: 'durable' }>): string {
+function describe(event: Exclude<Lifecycle, { type: 'durable' | 'leader' }>): string {
   switch (event.type) {
     case 'joining': return `joining the cluster through ${event.address}`;
     case 'member': return 'member of the cluster; catching up';
     case 'isolated': return 'no quorum; running this node\'s pods from its stored state '
       + '(if the other members have new addresses, restart with --peer HOST:PORT)';
     case 'caught-up': return 'caught up; running';
-    case 'leader': return event.leads ? `leads in term ${event.term}`
-      : `no longer leads (term ${event.term})`;
     case 'stopped': return `stopped: ${event.reason}`;
   }
 }

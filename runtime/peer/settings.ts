@@ -50,6 +50,7 @@ export interface Settings extends LogSettings {
   /** How long pods get when the host shuts down, and the part of it that is kept for critical pods. */
   readonly shutdownGraceMs?: number | undefined;
   readonly shutdownCriticalGraceMs?: number | undefined;
+  readonly electionTimeoutMs?: number | undefined;
   /** Set until the peer's own disk knows that it is a member. */
   readonly join: { readonly address: string; readonly token: string } | null;
   readonly membership: Membership;

@@ -14,8 +14,8 @@ export interface FollowingOracle {
   heard(peer: PeerId, from: PeerId, frame: Uint8Array): void;
 }
 
-/** It looks at every heartbeat, and may be late by one. */
-const aloneMsMax = 3 * limits.electionTimeoutMsMax;
+/** The longest timeout, with room for a late heartbeat and for the grace after a pause. */
+const aloneMsMax = limits.leaderSilenceMsMax + 2 * limits.electionTimeoutMsMax;
 /** Whoever sends nothing for longer was not awake. */
 const gapMsMax = 2 * limits.heartbeatMs;
 

@@ -40,6 +40,9 @@ import type { Cluster, Envelope, TestPeer } from './log-cluster.ts';
 
 interface Scene { readonly cluster: Cluster; readonly lines: string[]; autoPersist: boolean }
 
+/** Longer than any voter waits, even one that was stalled. */
+const longSilenceMs = 3 * limits.leaderSilenceMsMax;
+
 function makeHandler(): (command: TranscriptCommand) => string {
   const cluster = createCluster(1, {
     appendBytesMax: 200, logEntriesKept: 2, snapshotChunkBytes: 30, commitNoticeMs: 0,
@@ -76,7 +79,7 @@ function run(scene: Scene, command: TranscriptCommand): void {
     case 'found': return void addPeer(cluster, first ?? '', 'founder');
     case 'join': return void addPeer(cluster, first ?? '', []);
     case 'campaign':
-      cluster.nowMs += limits.electionTimeoutMsMax;
+      cluster.nowMs += longSilenceMs;
       return feed(cluster, peer(), { type: 'timer', timer: 'election' });
     case 'campaign-now': return campaignNow(scene, peer());
     case 'run': return runFor(scene, Number(first));
@@ -121,7 +124,7 @@ function run(scene: Scene, command: TranscriptCommand): void {
 
 /** The election timer fires although it is not yet due for the others. */
 function campaignNow({ cluster }: Scene, peer: TestPeer): void {
-  peer.log.quietSinceMs = -limits.electionTimeoutMsMax;
+  peer.log.quietSinceMs = -longSilenceMs;
   feed(cluster, peer, { type: 'timer', timer: 'election' });
 }
 
