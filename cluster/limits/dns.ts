@@ -16,12 +16,18 @@ export const dnsLimits = {
   recordsMax: 4_096,
   /** Bytes of a UDP response to a client that supports EDNS. This size avoids fragmentation. */
   udpBytesMax: 1_232,
-  /** Queries waiting for the peer, and queries waiting for upstream servers. Further ones get SERVFAIL. */
+  /** Queries waiting for the peer, and queries waiting for upstream servers. Clients share the latter fairly. */
   pendingMax: 1_024,
-  /** Sockets open to upstream servers. Keeps a busy pod from using up the peer's file descriptors. */
+  /** Sockets open to upstream servers. Clients share them fairly, and can't use up the peer's file descriptors. */
   upstreamSocketsMax: 256,
-  /** How long an upstream server has to answer. Three can be tried within a client's 5 s. */
+  /** How long an upstream server has before the next is asked as well. Three can be tried within a client's 5 s. */
   upstreamTimeoutMs: 1_500,
+  /** How long a late answer is still used. It ends just before the client's 5 s, so that the client hears SERVFAIL. */
+  upstreamDeadlineMs: 4_800,
+  /** Upstream servers that are remembered as slow. Old ones pile up only if the host's resolvers keep changing. */
+  slowServersMax: 64,
+  /** Pods that are remembered so that a refused lookup gets each only one event. */
+  deniedPodsMax: 1_024,
   /** Seconds that a forwarded answer is cached, as in CoreDNS' usual configuration. */
   cacheSecondsMax: 30,
   /** Forwarded answers in the cache, and bytes of one with its query: 16 MiB at most. */

@@ -16,6 +16,8 @@ export interface DnsPort {
 export interface DnsEvent {
   readonly id: number;
   readonly question: DnsQuestion;
+  /** The address that asked. */
+  readonly client?: string;
 }
 
 export interface DnsQuestion {
@@ -26,7 +28,7 @@ export interface DnsQuestion {
 }
 
 export interface DnsAnswer {
-  readonly code: 'NOERROR' | 'NXDOMAIN' | 'SERVFAIL';
+  readonly code: 'NOERROR' | 'NXDOMAIN' | 'SERVFAIL' | 'REFUSED';
   readonly records: readonly DnsRecord[];
   /** Addresses of the targets of SRV records. */
   readonly additional?: readonly DnsRecord[];

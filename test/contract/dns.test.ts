@@ -9,9 +9,11 @@ import { dnsLimits } from '../../cluster/limits/dns.ts';
 import { createRandom } from '../../cluster/random.ts';
 import { createDns } from '../../runtime/network/dns.ts';
 import { createResponseCache } from '../../runtime/network/dns/cache.ts';
+import { createForwarder } from '../../runtime/network/dns/forwarder.ts';
 import { frame, readFrames } from '../../runtime/network/dns/framing.ts';
 import { startListening } from '../../runtime/network/dns/listener.ts';
 import { respond } from '../../runtime/network/dns/responder.ts';
+import { upstreamsOf } from '../../runtime/network/dns/upstreams.ts';
 import { freePort } from '../ports.ts';
 
 const [own, upstream, dead] = ['127.0.53.1', '127.0.53.2', '127.0.53.3'];
@@ -32,9 +34,13 @@ function peerAnswer({ name, type }) {
 }
 
 const asked = [];
+let isSilent = true;
 async function upstreamAnswer(message, transport) {
   const { id, questions } = packet.decode(message), [{ name }] = questions;
   asked.push(name);
+  if (isSilent && name.endsWith('.silent.test')) return null;
+  // The forwarder repeats a query when its time for the server is up.
+  if (name === 'late.test' && asked.filter((each) => each === name).length < 3) return null;
   const body = name === 'large.test' && transport === 'udp'
     ? { flags: packet.TRUNCATED_RESPONSE }
     : { answers: addresses(name, name === 'large.test' ? 100 : 1) };
@@ -95,6 +101,46 @@ test('without an upstream server only outside names fail', async () => {
   nameservers = [dead];
   assert.is(await failure(client().resolve4('new.test')), 'ESERVFAIL');
   assert.equal(await client().resolve4('web.cluster.local'), ['10.1.0.0']);
+});
+
+test('the only upstream server may answer late', async () => {
+  const forward = createForwarder(() => [upstream], port, { upstreamTimeoutMs: 10, upstreamDeadlineMs: 60_000 });
+  assert.is(packet.decode(await forward(query('late.test'), 'udp')).answers.length, 1);
+});
+
+test('a client that floods a silent zone leaves upstream sockets for the others', async () => {
+  const forward = createForwarder(() => [upstream], port, { upstreamTimeoutMs: 500, upstreamDeadlineMs: 60_000 });
+  const flood = ['a', 'b'].flatMap((pod) =>
+    Array.from({ length: 600 }, (_, n) => forward(query(`${pod}${n}.silent.test`), 'udp', pod)));
+  assert.is(packet.decode(await forward(query('other.test'), 'udp', 'c')).answers.length, 1);
+  isSilent = false;
+  // The first gets half of the sockets, and the second half of the rest.
+  assert.is((await Promise.all(flood)).filter((response) => response !== null).length, 128 + 64);
+});
+
+test('names that systemd-resolved would refuse, or lead to the pod itself, go to the servers behind it', () => {
+  const [stub, lan] = ['127.0.0.53', '192.0.2.53'], hosts = '127.0.0.1 localhost\n127.0.1.1 Pi.lan pi # own\n192.0.2.9 printer';
+  const files = { resolvConf: `nameserver ${stub}`, hosts, resolvedConf: `nameserver ${lan}` };
+  const names = ['pi', 'pi.lan', 'nas', 'nas.corp.local', 'printer', 'db.vpn.example', 'localhost'];
+  assert.equal(names.map(upstreamsOf(files, null).serversFor), [[lan], [lan], [lan], [stub, lan], [stub], [stub], [stub]]);
+  const dnsmasq = upstreamsOf({ ...files, resolvConf: 'nameserver 127.0.0.1' }, null);
+  assert.equal([dnsmasq.isHostOnly('pi'), dnsmasq.isHostOnly('nas'), dnsmasq.serversFor('nas')], [true, false, ['127.0.0.1']]);
+});
+
+test('a chain of long aliases fits into one datagram, and any names survive compression', async () => {
+  async function through(names) {
+    const answers = [
+      ...names.slice(1).map((data, at) => ({ name: names[at], type: 'CNAME', data })), ...addresses(names.at(-1), 1),
+    ];
+    const askPeer = async ({ name }) => ({ code: 'NOERROR', records: [{ name, type: 'CNAME', data: names[0] }], forward: names[0] });
+    const forward = async () => packet.encode({ type: 'response', answers });
+    const response = packet.decode(await respond(query('Alias.default.svc.cluster.local'), 'udp', { askPeer, forward }));
+    const pairs = (records) => records.map(({ name, data }) => [name, data]);
+    assert.equal([response.flag_tc, pairs(response.answers.slice(1))], [false, pairs(answers)]);
+  }
+  await through([1, 2, 3, 4, 5].map((n) => `hop-${n}.${'x'.repeat(40)}.example.test`));
+  const random = createRandom(1), some = (most, make) => Array.from({ length: random.between(1, most) }, make);
+  for (let round = 0; round < 200; round++) await through(some(6, () => some(5, () => ['a', 'bb', 'é'][random.below(3)]).join('.')));
 });
 
 const sources = { askPeer: async (question) => peerAnswer(question), forward: async () => null };

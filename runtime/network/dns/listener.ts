@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
+import { createFairShare } from './fair-share.ts';
 import { frame, readFrames } from './framing.ts';
 import type { Transport } from './messages.ts';
 
@@ -14,7 +15,7 @@ export interface ListenerOptions {
   readonly host: string;
   readonly port: number;
   /** Resolves to null if the message gets no response. */
-  readonly respond: (message: Buffer, transport: Transport) => Promise<Buffer | null>;
+  readonly respond: (message: Buffer, transport: Transport, client: string) => Promise<Buffer | null>;
   readonly log: (line: string) => void;
   /** Closes all sockets. */
   readonly signal: AbortSignal;
@@ -51,7 +52,7 @@ const serveUdp: Serve = async ({ host, port, respond, signal }, listening) => {
   // With reuseAddr, this socket can coexist with a resolver of the host that listens on all addresses.
   const socket = createSocket({ type: 'udp4', reuseAddr: true });
   socket.on('message', (message, client) => {
-    respond(message, 'udp').then((response) => {
+    respond(message, 'udp', client.address).then((response) => {
       if (response !== null) socket.send(response, client.port, client.address);
     }).catch(() => { /* The socket closed meanwhile, or the client has no valid port. */ });
   });
@@ -60,22 +61,26 @@ const serveUdp: Serve = async ({ host, port, respond, signal }, listening) => {
 };
 
 const serveTcp: Serve = async ({ host, port, respond, signal }, listening) => {
-  const connections = new Set<Socket>();
-  async function* responses(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const connections = new Set<Socket>(), share = createFairShare(dnsLimits.connectionsMax);
+  async function* responses(source: AsyncIterable<Buffer>, client: string): AsyncGenerator<Buffer> {
     for await (const message of readFrames(source)) {
-      const response = await respond(message, 'tcp');
+      const response = await respond(message, 'tcp', client);
       if (response !== null) yield frame(response);
       // A client that pipelines thousands of queries must not hold up the event loop.
       await setImmediate();
     }
   }
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const client = socket.remoteAddress ?? '', release = share.take(client);
+    if (release === null) return void socket.destroy();
     connections.add(socket);
-    socket.once('close', () => connections.delete(socket));
+    socket.once('close', () => {
+      connections.delete(socket);
+      release();
+    });
     socket.setTimeout(dnsLimits.connectionIdleMs, () => socket.destroy());
-    pipeline(socket.iterator({ destroyOnReturn: false }), responses, socket).catch(() => socket.destroy());
+    pipeline(responses(socket.iterator({ destroyOnReturn: false }), client), socket).catch(() => socket.destroy());
   });
-  server.maxConnections = dnsLimits.connectionsMax;
   server.listen(port, host, listening);
   await once(server, 'close', { signal }).finally(() => {
     server.close();

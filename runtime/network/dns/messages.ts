@@ -3,6 +3,8 @@
 import packet from 'dns-packet';
 import type { Answer, DecodedPacket, OptAnswer, Question } from 'dns-packet';
 import { dnsLimits } from '../../../cluster/limits/dns.ts';
+import { createNameWriter } from './compression.ts';
+import type { NameWriter } from './compression.ts';
 
 /** One of dns-packet's codecs for a part of a message. `bytes` is the length of what it decoded last. */
 interface PartCodec<T> {
@@ -19,8 +21,8 @@ export const codes = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP:
 
 const headerBytes = 12;
 const responseFlag = 0x8000, opcodeMask = 0x7800, codeMask = 0x000f;
-/** A compression pointer to the name in the question. */
-const questionPointer = Buffer.from([0xc0, headerBytes]);
+/** A record's type, class, TTL and length, between its name and its data. */
+const recordFieldsBytes = 10;
 
 export interface Query {
   readonly message: Buffer;
@@ -72,11 +74,15 @@ export function decodeQuery(message: Buffer, transport: Transport): Query | { re
 export function encodeResponse(query: Query, response: Response): Buffer {
   const question = questionBytes(query.message);
   const edns = query.edns ? [parts.answer.encode(ednsRecord)] : [];
-  let room = query.bytesMax - headerBytes - question.length - (edns[0]?.length ?? 0);
+  const end = query.bytesMax - (edns[0]?.length ?? 0), writeName = createNameWriter();
+  // The question is copied as it came. A name with odd bytes decodes to another text, and can't be pointed to.
+  const asked = query.question.name;
+  if (question.subarray(0, -4).equals(createNameWriter()(asked, 0))) writeName(asked, headerBytes);
+  let room = end - headerBytes - question.length;
   const fit = (records: readonly Answer[] = []): Buffer[] => {
     const encoded: Buffer[] = [];
     for (const record of records) {
-      const bytes = encodeRecord(record, query.question.name);
+      const bytes = encodeRecord(record, end - room, writeName);
       room -= bytes.length;
       if (room < 0) break;
       encoded.push(bytes);
@@ -124,12 +130,18 @@ function nameEnd(message: Buffer, offset: number): number {
   return offset + parts.name.decode.bytes;
 }
 
+/** In lower case. */
+export const questionName = (query: Buffer): string => parts.name.decode(query, headerBytes).toLowerCase();
+
 const questionBytes = (message: Buffer): Buffer => message.subarray(headerBytes, nameEnd(message, headerBytes) + 4);
 
-/** dns-packet doesn't compress names. Compressing the owner triples the addresses that fit into a datagram. */
-function encodeRecord(record: Answer, questionName: string): Buffer {
-  if (record.name !== questionName.toLowerCase()) return parts.answer.encode(record);
-  return Buffer.concat([questionPointer, parts.answer.encode({ ...record, name: '.' }).subarray(1)]);
+/** dns-packet doesn't compress names. The target of an SRV record must stay whole (RFC 2782). */
+function encodeRecord(record: Answer, offset: number, writeName: NameWriter): Buffer {
+  const owner = writeName(record.name, offset), rest = parts.answer.encode({ ...record, name: '.' }).subarray(1);
+  if (record.type !== 'CNAME' && record.type !== 'PTR') return Buffer.concat([owner, rest]);
+  const target = writeName(record.data, offset + owner.length + recordFieldsBytes);
+  rest.writeUInt16BE(target.length, recordFieldsBytes - 2);
+  return Buffer.concat([owner, rest.subarray(0, recordFieldsBytes), target]);
 }
 
 function responseHeader(query: Buffer, flags: number, sectionLengths: readonly number[]): Buffer {

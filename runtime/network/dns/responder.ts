@@ -42,7 +42,7 @@ const zoneRecord: Answer = {
 };
 
 function clusterResponse({ name, type }: DnsQuestion, { code, records, additional = [] }: DnsAnswer): Response {
-  if (code === 'SERVFAIL') return { code: codes.SERVFAIL };
+  if (code === 'SERVFAIL' || code === 'REFUSED') return { code: codes[code] };
   const answers = name === clusterDomain && type === 'SOA' ? [zoneRecord] : records.map(withTtl);
   const isNegative = answers.length === 0 && `.${name}`.endsWith(`.${clusterDomain}`);
   return {
