@@ -1,20 +1,32 @@
-// A bounded cache for pure functions of short texts that repeat, such as field paths and quantities.
+// A cache for pure functions of short texts that repeat, such as field paths and quantities, or of immutable objects.
 
 /** Clients choose some of the keys, so both their number and their length, in characters, are bounded. */
 const entriesMax = 1_024, keyLengthMax = 256;
 
-/** Callers share the results and must not change them. */
-export function memoize<T extends NonNullable<unknown> | null>(compute: (key: string) => T): (key: string) => T {
-  const results = new Map<string, T>();
+type Result = NonNullable<unknown> | null;
+
+/**
+ * Callers share the results and must not change them. An object is known by its identity, and its result is kept as
+ * long as it lives.
+ */
+export function memoize<T extends Result>(compute: (key: string) => T): (key: string) => T;
+export function memoize<Key extends object, T extends Result>(compute: (key: Key) => T): (key: Key) => T;
+export function memoize<Key extends string | object, T extends Result>(compute: (key: Key) => T): (key: Key) => T {
+  const byText = new Map<string, T>(), byObject = new WeakMap<object, T>();
   return (key) => {
+    if (typeof key !== 'string') {
+      let result = byObject.get(key);
+      if (result === undefined) byObject.set(key, result = compute(key));
+      return result;
+    }
     if (key.length > keyLengthMax) return compute(key);
-    let result = results.get(key);
+    let result = byText.get(key);
     if (result !== undefined) return result;
-    if (results.size >= entriesMax) results.clear();
+    if (byText.size >= entriesMax) byText.clear();
     // A substring keeps the text that it was cut from alive, and that may be a whole request body.
     const copy = key.split('').join('');
-    result = compute(copy);
-    results.set(copy, result);
+    result = compute(copy as Key);
+    byText.set(copy, result);
     return result;
   };
 }

@@ -28,6 +28,7 @@ import { jobController } from './controllers/job/controller.ts';
 import { strandedController } from './controllers/job/stranded.ts';
 import { ttlController } from './controllers/job/ttl.ts';
 import { namespaceController } from './controllers/namespace.ts';
+import { portConflictsController } from './controllers/network/port-conflicts.ts';
 import { healthCheckPortsController } from './controllers/network/health-check-ports.ts';
 import { loadBalancerController } from './controllers/network/load-balancer.ts';
 import { nodeSubnetsController } from './controllers/network/node-subnets.ts';
@@ -112,6 +113,7 @@ const definitions: readonly ControllerDefinition[] = [
   nodeSubnetsController,
   loadBalancerController,
   healthCheckPortsController,
+  portConflictsController,
   disruptionController,
   podCollectionController,
   garbageController,

@@ -30,6 +30,17 @@ export const podNetworkLimits = {
   repairIntervalMs: 2_000,
   /** How often links and iptables rules are checked as well, which takes several commands. */
   fullRepairIntervalMs: 10_000,
+  /** A port stays its host program's for this long after it was closed, which covers a restart. */
+  listenerLingerMs: 6_000,
+  /** Listening ports in a Node's annotation, about 5 KB. The node itself protects any further ones. */
+  reportedPortsMax: 512,
+  /** Ports from here on are reported only if a Service wants them, since clients and test servers churn through them. */
+  ephemeralPortMin: 32_768,
+  /** How often the annotation is compared with the ports. */
+  portReportIntervalMs: 1_000,
+  /** Entries of the kernel's connection table, about 300 bytes each while in use. These are kube-proxy's figures. */
+  conntrackEntriesMin: 131_072,
+  conntrackEntriesPerCore: 32_768,
   /** How long a new sandbox waits for its node's subnet before the kubelet is told to retry. */
   subnetWaitMs: 10_000,
   /** nft, ip, iptables and conntrack are killed after this. Loading thousands of Services takes seconds. */

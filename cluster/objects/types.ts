@@ -254,7 +254,10 @@ export interface Service extends KubeObject {
   };
   readonly status?: {
     readonly loadBalancer?: {
-      readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string; readonly ipMode?: string }[];
+      readonly ingress?: readonly {
+        readonly ip?: string; readonly hostname?: string; readonly ipMode?: string;
+        readonly ports?: readonly Pick<ServicePort, 'port' | 'protocol'>[];
+      }[];
     };
     readonly conditions?: readonly Condition[];
   };

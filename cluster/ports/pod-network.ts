@@ -1,6 +1,7 @@
 // The port for the pod network: this node's subnet, routes to other nodes, host ports and network policies.
 
 import type { Subnet } from '../objects/ipv4.ts';
+import type { NetworkAccess } from '../objects/network-access.ts';
 import type { NetworkConfig } from '../objects/network-config.ts';
 import type { Lan } from '../objects/node-lans.ts';
 
@@ -11,6 +12,10 @@ export interface PodNetworkPort {
   usesBridge?(): boolean;
   /** The LANs that this host is attached to. Null until they are known, and where the node routes no pod traffic. */
   lans?(): readonly Lan[] | null;
+  /** The uid of the pod that has this address on the bridge. It is known before the pod reports its address. */
+  podAt?(ip: string): string | undefined;
+  /** The ports that the host's programs listen on at the node's address, such as `22/TCP`. Null if unknown. */
+  listeningPorts?(): readonly string[] | null;
 }
 
 export interface NetworkPlan {
@@ -22,6 +27,11 @@ export interface NetworkPlan {
   readonly nodes: readonly NetworkNode[];
   /** This node's unfinished pods, except those on the host's network. */
   readonly pods: readonly NetworkPod[];
+  readonly access?: NetworkAccess;
+  /** The ranges of pods and cluster IPs. */
+  readonly internalRanges?: readonly Subnet[];
+  /** By a node's address and then by port, such as `22/TCP`: who uses it, so that no Service may. */
+  readonly portsInUse?: ReadonlyMap<string, ReadonlyMap<string, string>>;
 }
 
 export interface NetworkNode {

@@ -36,4 +36,6 @@ export interface ExternalAddress {
   readonly ip: string;
   /** The clients that may connect. Null for all. */
   readonly sourceRanges: readonly Subnet[] | null;
+  /** From `spec.externalIPs`, so it yields to an address that a load balancer has granted. */
+  readonly isExternalIP?: boolean;
 }

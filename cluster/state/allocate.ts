@@ -22,7 +22,7 @@ export interface Allocations {
   readonly ports: Tree<ObjectKey>;
 }
 
-const nodePortMin = 30_000, nodePortMax = 32_767;
+export const nodePortMin = 30_000, nodePortMax = 32_767;
 /** `default/kubernetes` has the first address, as in Kubernetes; nobody else gets it unasked. */
 const kubernetesService = 'core/services/default/kubernetes';
 

@@ -7,22 +7,26 @@ import { join } from 'node:path';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
+import { probeAddress } from '../../cluster/objects/node-network.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import type { EngineReach } from './engine-reach.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from '../host/command.ts';
-import { readRoutes } from './podnetwork/host.ts';
+import { hostAddresses, readRoutes } from './podnetwork/host.ts';
 import { openLeases } from './podnetwork/leases.ts';
 import type { Leases } from './podnetwork/leases.ts';
-import { kernelNames, tableName } from './podnetwork/names.ts';
+import { dnsServerPort, kernelNames, tableName } from './podnetwork/names.ts';
 import { createSandboxNetwork } from './podnetwork/sandboxes.ts';
 import type { SandboxNetwork } from './podnetwork/sandboxes.ts';
+import { contestedListeners, withoutConflicts } from './traffic/claims.ts';
+import { rememberIsolation } from './traffic/departed.ts';
 import { createHealthChecks } from './traffic/health-checks.ts';
 import { Kernel } from './traffic/kernel.ts';
+import { reportedPorts, watchListeners } from './podnetwork/listeners.ts';
 import { createProxy } from './traffic/proxy.ts';
-import { relayedRoutes } from './traffic/relay.ts';
+import { forAllowedClients, relayedRoutes } from './traffic/relay.ts';
 import { usablePods, usableRoutes } from './traffic/usable.ts';
 
 export interface TrafficOptions {
@@ -45,8 +49,11 @@ export interface Traffic extends TrafficPort, PodNetworkPort {
   openBridge(dir: string): SandboxNetwork | null;
   /** The pod bridge, once it is up. */
   bridge(): Bridge | null;
-  /** Calls back when the node's address on the bridge can be bound, and again if it changes. */
-  onGateway(listener: (ip: string) => void): void;
+  /**
+   * Calls back when the node's address on the bridge can be bound, and again if it changes. DNS queries to that
+   * address arrive at `dnsPort`.
+   */
+  onGateway(listener: (ip: string, dnsPort: number) => void): void;
   close(): Promise<void>;
 }
 
@@ -54,8 +61,8 @@ export function createTraffic(options: TrafficOptions): Traffic {
   const { owner, hostIP, log, reservedPorts = [], engine = null, requested = {} } = options;
   const warn = warnOnce(log), onLoopback = isLoopback(hostIP), limitation = relayNotice(engine);
   if (limitation !== null) log(limitation);
-  const gatewayListeners: ((ip: string) => void)[] = [];
-  const onGateway = (ip: string): void => gatewayListeners.forEach((listener) => listener(ip));
+  const gatewayListeners: ((ip: string, dnsPort: number) => void)[] = [];
+  const onGateway = (ip: string): void => gatewayListeners.forEach((listener) => listener(ip, dnsServerPort));
   const names = kernelNames(tableName(owner));
   const unmark = markRunning(names.table);
   const kernel = limitation === null ? new Kernel({ names, onLoopback, onGateway, log, warn }) : null;
@@ -67,18 +74,29 @@ export function createTraffic(options: TrafficOptions): Traffic {
   /** Null before the first call of `apply` and after `close`. The kernel is left as it is then. */
   let given: readonly Route[] | null = null;
   let leases: Leases | null = null;
+  let podUids: ReadonlyMap<string, string> = new Map();
+  const withDeparted = rememberIsolation();
+  // The relay binds its ports, so it can't take one that is in use.
+  const listening = kernel === null || onLoopback ? null : watchListeners(update, warn);
 
   function update(): void {
     if (given === null) return;
     const dockerSubnet = engine?.subnet ?? readRoutes().find(({ device }) => device === 'docker0')?.to;
     const around = { hostIP: plan.self?.address ?? hostIP, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
-    const routes = usableRoutes(given, around);
+    const claims = { plan, listeners: listening?.current() ?? [], hostAddresses, warn };
+    const routes = withoutConflicts(usableRoutes(given, around), claims);
     const pods = usablePods(plan.pods, (uid) => leases?.addressOf(uid), around);
     if (leases === null && plan.pods.some(({ ingress, egress }) => ingress !== null || egress !== null)) {
       warn('NetworkPolicies are not enforced for this node\'s pods, because that needs Docker and root on Linux');
     }
-    kernel?.apply({ plan, routes, pods, bridged: leases !== null });
-    proxy.apply(relayedRoutes(relayAddress, routes, pods));
+    podUids = new Map(pods.map(({ ip, uid }) => [ip, uid]));
+    listening?.setContested(given.some(({ nodePort, externalAddresses }) => nodePort > 0 || externalAddresses !== undefined)
+      || pods.some(({ hostPorts }) => hostPorts.length > 0));
+    const listeners = contestedListeners(routes, pods, claims);
+    const guarded = withDeparted(pods, probeAddress(plan.self?.subnet ?? null));
+    kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners });
+    const relayed = relayedRoutes(relayAddress, routes, pods);
+    proxy.apply(isLoopback(relayAddress) ? relayed : forAllowedClients(relayed, plan));
     serveHealthChecks(routes);
   }
 
@@ -96,6 +114,10 @@ export function createTraffic(options: TrafficOptions): Traffic {
     lans: () => (onLoopback ? null : kernel?.lans ?? null),
     bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
+    podAt: (ip) => podUids.get(ip),
+    ...listening === null ? {} : {
+      listeningPorts: () => reportedPorts(listening.current(), plan.self?.address ?? hostIP, given ?? []),
+    },
     openBridge(dir) {
       if (kernel === null) return null;
       leases = openLeases(join(dir, 'pod-addresses'));
@@ -112,6 +134,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
       given = given?.map((route) => withoutOwnApi(route, hostIP)) ?? null;
       update();
       given = null;
+      listening?.close();
       serveHealthChecks([]);
       await Promise.all([proxy.close(), kernel?.close()]);
       unmark();

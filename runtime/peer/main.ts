@@ -31,7 +31,7 @@ import type { KeyPair } from '../api/http/certificates.ts';
 import { createClients } from '../api/http/server.ts';
 import { createClock } from '../host/clock.ts';
 import { openContainers } from '../engines/containers.ts';
-import { passBridgeThroughNetfilter } from '../engines/docker/bridge.ts';
+import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilter.ts';
 import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import { openDisk } from '../replication/disk.ts';
 import { createDns, loopbackDnsAddress } from '../network/dns.ts';

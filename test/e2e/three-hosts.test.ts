@@ -5,6 +5,7 @@ import { test } from 'uvu';
 import { printLogs, startHostCluster } from './host-cluster.ts';
 import { needingHosts } from './hosts.ts';
 import { applicationTests } from './three-hosts/applications.ts';
+import { isolationTests } from './three-hosts/isolation.ts';
 import { networkFaultTests, podNetworkTests, serviceTests } from './three-hosts/network.ts';
 
 const register = needingHosts(test);
@@ -35,6 +36,7 @@ test.after(async () => {
 
 podNetworkTests(clusterTest);
 serviceTests(clusterTest);
+isolationTests(clusterTest);
 applicationTests(clusterTest);
 networkFaultTests(clusterTest);
 

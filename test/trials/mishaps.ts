@@ -63,8 +63,8 @@ async function startAlone({ peers, peer, router }: HostCluster): Promise<void> {
   await Promise.all(peers.map((each) => each.stop('SIGKILL')));
   await Promise.all(peers.map(async ({ docker, ok }) => {
     for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).kill();
-    for (const table of (await ok(['nft', 'list', 'tables'])).match(/shoal\S*/g) ?? []) {
-      await ok(['nft', 'delete', 'table', 'ip', table]);
+    for (const table of (await ok(['nft', 'list', 'tables'])).match(/\w+ shoal\S*/g) ?? []) {
+      await ok(['nft', 'delete', 'table', ...table.split(' ')]);
     }
   }));
   const alone = peer(3), fetch = ['busybox', 'timeout', '2', 'busybox', 'wget', '-qO-'];

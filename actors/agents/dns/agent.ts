@@ -1,12 +1,16 @@
 // Cluster DNS. Each peer answers from its own state, so discovery needs neither the leader nor a quorum.
 
 import { objectKey, peerId } from '../../../cluster/ids.ts';
+import { dnsLimits } from '../../../cluster/limits/dns.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { DnsRecord } from '../../../cluster/ports/dns.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { createRecorder } from '../../recorder.ts';
+import type { Recorder } from '../../recorder.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Agent, Reachability } from '../agent.ts';
+import { deniedClient } from './egress.ts';
 import { lookup } from './zone.ts';
 
 export function createDnsAgent(services: PeerServices, paths?: Reachability): Agent | null {
@@ -28,17 +32,40 @@ export function createDnsAgent(services: PeerServices, paths?: Reachability): Ag
     return [...records.slice(0, first), ...records.slice(cut), ...records.slice(first, cut)];
   }
 
+  let recorder: Recorder | undefined;
+  const told = new Set<string>();
+
+  function mayLeaveCluster(ip: string): boolean {
+    const denied = deniedClient(services.state(), { ip, uid: services.host?.ports.podNetwork?.podAt?.(ip) });
+    if (denied === null) return true;
+    if (denied === 'unknown' || told.has(denied.metadata.uid)) return false;
+    if (told.size >= dnsLimits.deniedPodsMax) told.clear();
+    told.add(denied.metadata.uid);
+    recorder ??= createRecorder(services, 'cluster-dns', services.self.name);
+    recorder.event(denied, 'Warning', 'DNSQueryRefused', 'The pod asked for a name outside the cluster, but its '
+      + 'NetworkPolicies allow no egress to DNS. To allow it, add an egress rule for port 53 to the namespace kube-system.');
+    return false;
+  }
+
   return {
     // A half-loaded state would deny that names exist. Until now the port is closed and pods use their standby.
     start: () => port.open(),
-    stop: () => port.close(),
     finding() {
       const detail = port.problem?.() ?? null;
       return detail === null ? null : { check: 'dns', detail };
     },
+    stop() {
+      port.close();
+      recorder?.stop();
+    },
     on: {
-      dns({ id, question }) {
+      dns({ id, question, client }) {
         const answer = lookup({ state: services.state(), isNodeDead }, question);
+        // The target of an ExternalName Service is not the client's choice, so it carries no data.
+        const isOutside = answer.forward !== undefined && answer.records.length === 0;
+        if (isOutside && client !== undefined && !mayLeaveCluster(client)) {
+          return port.answer(id, { code: 'REFUSED', records: [] });
+        }
         port.answer(id, { ...answer, records: rotate(answer.records) });
       },
     },

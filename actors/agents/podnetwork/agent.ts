@@ -2,12 +2,14 @@
 
 import { setup } from 'xstate';
 import { limits } from '../../../cluster/limits.ts';
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { networkPlan } from './plan.ts';
+import { createPortReport } from './port-report.ts';
 
 const podNetworkMachine = setup({
   types: { events: {} as { readonly type: 'start' | 'changed' | 'pod-added' } },
@@ -41,6 +43,15 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
   const machine = podNetworkMachine.provide({ actions: { configure } });
   const actor = startRoot(machine, { id: 'pod-network', clock: services.clock });
 
+  const report = createPortReport(services);
+  let reportTimer: unknown;
+  function reportPorts(): void {
+    const ports = port?.listeningPorts?.();
+    if (ports === undefined) return;
+    if (ports !== null) report(ports);
+    reportTimer = services.clock.setTimeout(reportPorts, podNetworkLimits.portReportIntervalMs);
+  }
+
   function affectsPlan({ nodes, pods, references, networkPolicies }: Concerns): boolean {
     if (nodes.size > 0 || references.has('kube-system') || networkPolicies === true) return true;
     // A policy can select pods on any node.
@@ -48,13 +59,19 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
   }
 
   return {
-    start: () => actor.send({ type: 'start' }),
+    start() {
+      actor.send({ type: 'start' });
+      reportPorts();
+    },
     changes(concerns) {
       const hasNewPod = concerns.pods.get(name)?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
       if (hasNewPod) actor.send({ type: 'pod-added' });
       else if (actor.snapshot().value === 'configured' && affectsPlan(concerns)) actor.send({ type: 'changed' });
     },
     reachability: () => actor.send({ type: 'changed' }),
-    stop: () => actor.stop(),
+    stop() {
+      if (reportTimer !== undefined) services.clock.clearTimeout(reportTimer);
+      actor.stop();
+    },
   };
 }

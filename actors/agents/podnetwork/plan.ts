@@ -4,11 +4,13 @@ import { objectKey } from '../../../cluster/ids.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
 import { lansOf } from '../../../cluster/objects/node-lans.ts';
 import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
+import { portsOfNode } from '../../../cluster/objects/node-ports.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { servedPorts } from '../../../cluster/objects/served-ports.ts';
 import type { ConfigMap, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { HostPort, NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import { internalRanges, networkAccessOf } from '../../../cluster/state/network-settings.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { createPolicyCompiler } from './policy.ts';
@@ -18,6 +20,7 @@ export function networkPlan(state: State, nodeName: string): NetworkPlan {
   const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
   const allowed = createPolicyCompiler(state);
   return {
+    ...accessRules(state),
     config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
     self: self === null ? null : networkNode(self),
     nodes: networkNodes(list<Node>(state, resources.nodes)),
@@ -28,6 +31,22 @@ export function networkPlan(state: State, nodeName: string): NetworkPlan {
       egress: allowed(pod, 'Egress'),
     })),
   };
+}
+
+type AccessRules = Pick<NetworkPlan, 'access' | 'internalRanges' | 'portsInUse'>;
+
+const accessCache = new WeakMap<readonly Node[], { readonly settings: ConfigMap | null; readonly rules: AccessRules }>();
+
+function accessRules(state: State): AccessRules {
+  const nodes = list<Node>(state, resources.nodes), settings = get<ConfigMap>(state, networkConfigKey);
+  const known = accessCache.get(nodes);
+  if (known?.settings === settings) return known.rules;
+  const access = networkAccessOf(state);
+  const portsInUse = new Map(nodes.filter((node) => owningPeer(node) !== null)
+    .map((node) => [internalAddress(node) ?? '', portsOfNode(node, access)]));
+  const rules = { access, internalRanges: internalRanges(state), portsInUse };
+  accessCache.set(nodes, { settings, rules });
+  return rules;
 }
 
 /** The state returns the same list until a node changes, and simulated peers share it. */

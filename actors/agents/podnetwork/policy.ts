@@ -39,12 +39,16 @@ export function createPolicyCompiler(state: State): PolicyCompiler {
   }
 
   return (pod, type) => {
-    const policies = list<NetworkPolicy>(state, networkPolicies, pod.metadata.namespace).filter(({ spec }) =>
-      (spec?.policyTypes ?? ['Ingress']).includes(type)
-      && matchesSelector(spec?.podSelector ?? {}, pod.metadata.labels));
+    const policies = policiesFor(state, pod, type);
     if (policies.length === 0) return null;
     return policies.flatMap((policy) => compile(pod, type, policy)).filter(({ peers }) => peers.length > 0);
   };
+}
+
+/** The policies that isolate the pod in this direction. */
+export function policiesFor(state: State, { metadata }: Pod, type: PolicyType): readonly NetworkPolicy[] {
+  return list<NetworkPolicy>(state, networkPolicies, metadata.namespace).filter(({ spec }) =>
+    (spec?.policyTypes ?? ['Ingress']).includes(type) && matchesSelector(spec?.podSelector ?? {}, metadata.labels));
 }
 
 function peerGroups(state: State, namespace: string, rule: PolicyRule): readonly PeerGroup[] {

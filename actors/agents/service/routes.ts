@@ -6,6 +6,7 @@
 
 import { isIpv4, parseSubnet } from '../../../cluster/objects/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { grantedClaims, nameOfPort } from '../../../cluster/objects/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
@@ -61,7 +62,7 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   const { clusterIP = '', healthCheckNodePort = 0 } = spec;
   const own = candidates.filter(({ backend }) => backend.node === from.node);
   const internal = spec.internalTrafficPolicy === 'Local', external = spec.externalTrafficPolicy === 'Local';
-  const addresses = externalAddresses(service);
+  const addresses = externalAddresses(service, port);
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   return {
     name: `${namespace}/${name}:${portLabel(port)}`, protocol: port.protocol ?? 'TCP',
@@ -85,14 +86,16 @@ function preferences({ spec }: Service, from: Viewpoint): readonly Preference[] 
   return all;
 }
 
-function externalAddresses({ metadata, spec, status }: Service): readonly ExternalAddress[] {
+function externalAddresses(service: Service, port: ServicePort): readonly ExternalAddress[] {
+  const { metadata, spec, status } = service;
   const annotated = metadata.annotations?.['service.beta.kubernetes.io/load-balancer-source-ranges']?.trim();
   const fallback = annotated ? annotated.split(',') : [];
   const ranges = spec.loadBalancerSourceRanges?.length ? spec.loadBalancerSourceRanges : fallback;
   const sourceRanges = ranges.length === 0 ? null : ranges.flatMap((range) => parseSubnet(range.trim()) ?? []);
-  const ingress = spec.type === 'LoadBalancer' ? status?.loadBalancer?.ingress ?? [] : [];
+  const granted = new Set(grantedClaims(service).filter((claim) => claim.port === nameOfPort(port)).map(({ ip }) => ip));
+  const ingress = (status?.loadBalancer?.ingress ?? []).filter(({ ip = '' }) => granted.has(ip));
   return [
     ...ingress.filter(({ ipMode }) => ipMode !== 'Proxy').map(({ ip = '' }) => ({ ip, sourceRanges })),
-    ...(spec.externalIPs ?? []).map((ip) => ({ ip, sourceRanges: null })),
+    ...(spec.externalIPs ?? []).map((ip) => ({ ip, sourceRanges: null, isExternalIP: true })),
   ].filter(({ ip }) => isIpv4(ip));
 }

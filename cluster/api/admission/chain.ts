@@ -21,6 +21,7 @@ import { mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
 import type { Rounds } from './mutatingwebhooks.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { oneDefault, ranked } from './priority.ts';
+import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { withServiceAccount } from './serviceaccount.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
@@ -47,6 +48,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
+  { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 

@@ -1,19 +1,25 @@
 // A peer's whole nftables table: the hooks, and the order in which they consult Services, host ports and policies.
 
-import { firstAddress } from '../../../cluster/objects/ipv4.ts';
+import { firstAddress, formatAddress } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
+import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
+import type { NetworkAccess } from '../../../cluster/objects/network-access.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
-import { bridgePrefix, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import { bridgePrefix, dnsServerPort, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import type { Sender } from '../podnetwork/senders.ts';
+import type { Listener } from '../podnetwork/listeners.ts';
+import { bridgePortObjects } from './bridge-ports.ts';
+import { dnsRedirectObjects } from './dns-redirect.ts';
 import { dnsStandbyObjects } from './dns-standby.ts';
 import { rangeElements } from './literals.ts';
+import { externalClientRules, outsideObjects } from './outside.ts';
 import { podObjects } from './pods.ts';
 import type { AddressedPod } from './pods.ts';
 import { serviceObjects } from './services.ts';
 import { chain, set } from './table.ts';
 import type { TableObject } from './table.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { podAddresses } from '../podnetwork/leases.ts';
 
 export interface RulesetInput {
   readonly bridge: string;
@@ -25,6 +31,11 @@ export interface RulesetInput {
   readonly nodes: readonly NetworkNode[];
   readonly routes: readonly Route[];
   readonly pods: readonly AddressedPod[];
+  /** Without it, anyone may route to pods and cluster IPs. */
+  readonly access?: NetworkAccess | undefined;
+  readonly senders?: readonly Sender[];
+  /** Programs on the host that keep their port although it is a node port or host port. */
+  readonly listeners?: readonly Listener[];
 }
 
 const frontend = 'ip daddr . meta l4proto . th dport';
@@ -33,40 +44,54 @@ const toThisHost = 'ip daddr != 127.0.0.0/8 fib daddr type local';
 const ranges = 'ipv4_addr; flags interval';
 
 export function ruleset(input: RulesetInput): readonly TableObject[] {
-  const { subnet, nodes, routes, pods } = input;
+  const { subnet, nodes, routes, pods, access, senders = [], onLoopback } = input;
   const subnets = nodes.flatMap((node) => node.subnet ?? []);
+  const reachable = nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? []));
   return [
     set('local-pods', ranges, rangeElements(subnet === null ? [] : [subnet])),
     set('all-pods', ranges, rangeElements(subnets)),
     set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
     set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
-    set('hairpin', 'ipv4_addr . ipv4_addr', hairpinAddresses(input).map((ip) => `${ip} . ${ip}`)),
+    set('hairpin', 'ipv4_addr . ipv4_addr', bridgeAddresses(input).map((ip) => `${ip} . ${ip}`)),
     ...serviceObjects(routes),
     ...podObjects(pods),
     ...natChains(input),
     ...filterChains(input),
     ...guardChains(input),
-    ...dnsStandbyObjects(subnet, nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? []))),
+    ...access === undefined ? [] : outsideObjects(senders, access),
+    ...dnsStandbyObjects(subnet, reachable, onLoopback ? dnsServerPort : 53),
+    ...dnsRedirectObjects(subnet),
   ];
 }
 
-/** Includes the addresses that no pod has yet, so that most pods start without a change to the table. */
-function hairpinAddresses({ subnet, pods }: RulesetInput): string[] {
-  const inUse = pods.map(({ ip }) => ip);
-  if (subnet === null || subnet.prefix < podNetworkLimits.nodeSubnetPrefix) return inUse;
-  return [...podAddresses(subnet), ...inUse];
+/** The peer's second table, of the bridge family. */
+export function bridgeRuleset(input: RulesetInput): readonly TableObject[] {
+  if (input.subnet === null || input.access?.sourceChecks === false) return [];
+  const isolated = input.pods.filter(({ ingress }) => ingress !== null).map(({ ip }) => ip);
+  return bridgePortObjects(bridgeAddresses(input), isolated);
 }
 
-function natChains({ bridge, onLoopback }: RulesetInput): readonly TableObject[] {
+/** Includes the addresses that no pod has yet, so that most pods start without a change to the table. */
+function bridgeAddresses({ subnet, pods }: RulesetInput): string[] {
+  const inUse = pods.map(({ ip }) => ip);
+  if (subnet === null || subnet.prefix < podNetworkLimits.nodeSubnetPrefix) return inUse;
+  return [...Array.from({ length: subnet.size - 3 }, (_, at) => formatAddress(subnet.base + 2 + at)), ...inUse];
+}
+
+function natChains({ bridge, onLoopback, access = defaultNetworkAccess, listeners = [] }: RulesetInput): readonly TableObject[] {
   return [
     chain('dispatch', [
       `${frontend} vmap @services`,
+      'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 return',
+      ...listeners.map(({ ip, protocol, port }) =>
+        `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`),
       ...onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`],
       `${toThisHost} jump host-ports`,
     ]),
     chain('prerouting', [
       // The pods of another peer on this host follow that peer's table.
       `iifname "${bridgePrefix}*" iifname != "${bridge}" return`,
+      ...externalClientRules(access),
       'jump dispatch',
     ], 'nat hook prerouting priority -100'),
     chain('output', ['jump dispatch'], 'nat hook output priority -100'),
@@ -80,9 +105,9 @@ function natChains({ bridge, onLoopback }: RulesetInput): readonly TableObject[]
   ];
 }
 
-function filterChains({ hasTunnel }: RulesetInput): readonly TableObject[] {
+function filterChains({ hasTunnel, access = defaultNetworkAccess }: RulesetInput): readonly TableObject[] {
   // The cluster's DNS servers are not pods, so no policy could select them.
-  const allowDns = 'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 accept';
+  const allowDns = `ip daddr @gateways meta l4proto { tcp, udp } th dport { 53, ${dnsServerPort} } accept`;
   const start = [
     'ct state established,related accept',
     // A packet that still has a Service's address after NAT has no endpoint to go to.
@@ -96,6 +121,10 @@ function filterChains({ hasTunnel }: RulesetInput): readonly TableObject[] {
       ...start,
       // NAT skips such packets, and the receiver would answer them by resetting a healthy connection.
       'ct state invalid ip saddr @all-pods drop',
+      // They also skip the checks on connections from outside.
+      'ct state invalid ip daddr @local-pods drop',
+      // After masquerading, these would pass for this node's tunnel traffic at any address of another node.
+      ...access.sourceChecks ? [`udp dport ${vxlanPort} ip saddr @local-pods ip daddr != @all-pods drop`] : [],
       'ip saddr . ip daddr @hairpin accept',
       allowDns,
       'ip saddr vmap @egress-policies',

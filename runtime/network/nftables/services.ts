@@ -3,11 +3,11 @@
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
 import { masqueradeMark, shortHash } from '../podnetwork/names.ts';
 import { rangeSet } from './literals.ts';
-import { memoize } from './memoize.ts';
 import { chain, elementMap, set } from './table.ts';
 import type { TableObject } from './table.ts';
 

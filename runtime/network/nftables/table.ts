@@ -40,15 +40,18 @@ export function elementMap(name: string, type: string, content: readonly string[
   return { kind: 'map', name, declaration: `type ${type} : verdict;`, content };
 }
 
-export function openTable(name: string): Table {
-  const table = `ip ${name}`;
+/** By family: a chain that always has rules, and a word in them. */
+const sentinels = { ip: ['output', 'jump'], bridge: ['from-pods', 'drop'] } as const;
+
+export function openTable(name: string, family: keyof typeof sentinels = 'ip'): Table {
+  const table = `${family} ${name}`, [sentinel, word] = sentinels[family];
   let loaded: readonly TableObject[] | null = null;
   const nft = (commands: readonly string[]): Promise<string> =>
     run('nft', ['-f', '-'], [`add table ${table}`, ...commands]);
 
   return {
     async load(objects) {
-      const commands = difference(table, loaded ?? await listObjects(name), objects);
+      const commands = difference(table, loaded ?? await listObjects(family, name), objects);
       if (commands.length === 0) return;
       loaded = null;
       // If the table is not what it was thought to be, replace it.
@@ -57,9 +60,9 @@ export function openTable(name: string): Table {
       loaded = objects;
     },
     async wasFlushed() {
-      if (loaded === null) return false;
-      const listing = await attempt('nft', ['list', 'chain', 'ip', name, 'output']);
-      if (listing?.includes('jump') === true) return false;
+      if (loaded === null || loaded.length === 0) return false;
+      const listing = await attempt('nft', ['list', 'chain', family, name, sentinel]);
+      if (listing?.includes(word) === true) return false;
       loaded = null;
       return true;
     },
@@ -67,8 +70,8 @@ export function openTable(name: string): Table {
 }
 
 /** The objects that an earlier run left, without their content. */
-async function listObjects(table: string): Promise<readonly TableObject[]> {
-  const listing = await attempt('nft', ['--terse', 'list', 'table', 'ip', table]) ?? '';
+async function listObjects(family: string, table: string): Promise<readonly TableObject[]> {
+  const listing = await attempt('nft', ['--terse', 'list', 'table', family, table]) ?? '';
   return [...listing.matchAll(/^\t(chain|set|map) ([\w-]+) \{/gm)].map(([, kind, name = '']) =>
     ({ kind: kind as TableObject['kind'], name, declaration: '', content: null }));
 }

@@ -1,12 +1,21 @@
 // The node's pod bridge, and the veth pairs that connect sandboxes to it.
 
+import { existsSync } from 'node:fs';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { attempt, run, runBatch } from '../../host/command.ts';
+import { enableSysctl } from './forwarding.ts';
 import type { HostLink } from './host.ts';
 import { macOf, shortHash } from './names.ts';
 
 export interface Bridge { readonly name: string; readonly subnet: Subnet; readonly mtu: number }
+
+const bridgeOptions = {
+  /** Keeps policies in force even while the host-wide bridge-nf-call-iptables is off. */
+  nf_call_iptables: 1,
+  /** Otherwise a frame for LLDP's MAC address reaches the host past every hook of the bridge, whatever it carries. */
+  group_fwd_mask: '0x4000',
+};
 
 export async function ensureBridge({ name, subnet, mtu }: Bridge, links: readonly HostLink[]): Promise<void> {
   const gateway = firstAddress(subnet);
@@ -17,9 +26,15 @@ export async function ensureBridge({ name, subnet, mtu }: Bridge, links: readonl
       `address add ${gateway}/${subnet.prefix} dev ${name}`);
   }
   if (found?.up !== true || found.mtu !== mtu) commands.push(`link set ${name} mtu ${mtu} up`);
+  for (const [option, value] of Object.entries(bridgeOptions)) {
+    if (found?.options?.[option] !== value) commands.push(`link set ${name} type bridge ${option} ${value}`);
+  }
   // Deleting a bridge leaves its ports behind.
   const detached = links.filter((link) => link.alias?.startsWith(`${name}/`) === true && link.master !== name);
   await runBatch('ip', [...commands, ...detached.flatMap((link) => joinBridge(link.name, name))]);
+  // Without IPv6 the host has no link-local address for pods to reach, and takes no router advertisement from one.
+  const noIpv6 = `net/ipv6/conf/${name}/disable_ipv6`;
+  if (existsSync(`/proc/sys/${noIpv6}`)) enableSysctl(noIpv6);
 }
 
 /** Hairpin mode lets a pod reach itself through a Service. */

@@ -10,7 +10,7 @@ import { ensureRoutes } from './routes.ts';
 export async function removeNetwork(table: string): Promise<void> {
   if (!isLinuxRoot()) return;
   const names = kernelNames(table);
-  await attempt('nft', ['delete', 'table', 'ip', table]);
+  for (const family of ['ip', 'bridge']) await attempt('nft', ['delete', 'table', family, table]);
   await ensureRoutes(names, []);
   for (const link of [names.bridge, names.tunnel]) await attempt('ip', ['link', 'delete', link]);
   await removeForwarding(names);

@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { attempt, run } from '../../host/command.ts';
-import { masqueradeMark } from './names.ts';
+import { dnsMark, masqueradeMark } from './names.ts';
 import type { KernelNames } from './names.ts';
 
 export function enableSysctl(path: string): void {
@@ -15,30 +15,40 @@ export function enableSysctl(path: string): void {
 
 export async function allowForwarding(names: KernelNames): Promise<void> {
   enableSysctl('net/ipv4/ip_forward');
-  for (const [program, listing] of await forwardChains()) {
-    // Each goes to the top of the chain, so the rules that match most packets end up first.
-    for (const rule of acceptRules(names).toReversed()) {
-      if (!listing.includes(rule)) await run(program, ['-w', '-I', 'FORWARD', ...rule.split(' ')]);
+  for (const [chain, rules] of acceptRules(names)) {
+    for (const [program, listing] of await listChain(chain)) {
+      // Each goes to the top of the chain, so the rules that match most packets end up first.
+      for (const rule of rules.toReversed()) {
+        if (!listing.includes(rule)) await run(program, ['-w', '-I', chain, ...rule.split(' ')]);
+      }
     }
   }
 }
 
 export async function removeForwarding(names: KernelNames): Promise<void> {
-  for (const [program, listing] of await forwardChains()) {
-    for (const rule of acceptRules(names)) {
-      if (listing.includes(rule)) await run(program, ['-w', '-D', 'FORWARD', ...rule.split(' ')]);
+  for (const [chain, rules] of acceptRules(names)) {
+    for (const [program, listing] of await listChain(chain)) {
+      for (const rule of rules) {
+        if (listing.includes(rule)) await run(program, ['-w', '-D', chain, ...rule.split(' ')]);
+      }
     }
   }
 }
 
-/** Spelled as `iptables -S` prints them. The mark covers node ports whose endpoint is on another node. */
-function acceptRules({ bridge, table }: KernelNames): readonly string[] {
-  const matches = [`-i ${bridge}`, `-o ${bridge}`, `-m connmark --mark ${masqueradeMark}/${masqueradeMark}`];
-  return matches.map((match) => `${match} -m comment --comment ${table} -j ACCEPT`);
+/** By chain, spelled as `iptables -S` prints them. */
+function acceptRules({ bridge, table }: KernelNames): ReadonlyMap<string, readonly string[]> {
+  const accept = (match: string): string => `${match} -m comment --comment ${table} -j ACCEPT`;
+  const marked = (mark: string): string => `-m connmark --mark ${mark}/${mark}`;
+  return new Map([
+    // The mark covers node ports whose endpoint is on another node.
+    ['FORWARD', [`-i ${bridge}`, `-o ${bridge}`, marked(masqueradeMark)].map(accept)],
+    // A firewall that admits pods to port 53 would drop their queries after the redirect.
+    ['INPUT', [accept(marked(dnsMark))]],
+  ]);
 }
 
-/** The FORWARD chain under each backend, by program. A chain that is empty and accepts everything is left out. */
-async function forwardChains(): Promise<ReadonlyMap<string, string>> {
+/** A chain under each backend, by program. A chain that is empty and accepts everything is left out. */
+async function listChain(chain: string): Promise<ReadonlyMap<string, string>> {
   const legacyTables = '/proc/net/ip_tables_names';
   // Merely listing a legacy table would create it.
   const usesLegacy = existsSync(legacyTables) && readFileSync(legacyTables, 'utf8').includes('filter');
@@ -46,10 +56,10 @@ async function forwardChains(): Promise<ReadonlyMap<string, string>> {
   for (const backend of usesLegacy ? ['iptables-nft', 'iptables-legacy'] : ['iptables-nft']) {
     // Some distributions ship one backend, under the plain name only.
     for (const program of [backend, 'iptables']) {
-      const listing = (await attempt(program, ['-w', '-S', 'FORWARD']))?.replaceAll('"', '').trim();
+      const listing = (await attempt(program, ['-w', '-S', chain]))?.replaceAll('"', '').trim();
       if (listing === undefined) continue;
       const isRepeat = program !== backend && [...chains.values()].includes(listing);
-      if (listing !== '-P FORWARD ACCEPT' && !isRepeat) chains.set(program, listing);
+      if (listing !== `-P ${chain} ACCEPT` && !isRepeat) chains.set(program, listing);
       break;
     }
   }

@@ -1,7 +1,7 @@
 // Reads the host's routes and network interfaces.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { endianness } from 'node:os';
+import { endianness, networkInterfaces } from 'node:os';
 import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { run } from '../../host/command.ts';
@@ -23,6 +23,8 @@ export interface HostLink {
   readonly master: string | undefined;
   readonly alias: string | undefined;
   readonly addresses: readonly string[];
+  /** Of a bridge, by their names in `ip link`. */
+  readonly options?: Readonly<Record<string, unknown>> | undefined;
 }
 
 const routeTable = '/proc/net/route';
@@ -48,6 +50,10 @@ export function isForeignRoute({ device, metric }: HostRoute): boolean {
   return !device.startsWith(bridgePrefix) && (metric < first || metric >= first + count);
 }
 
+export function hostAddresses(): ReadonlySet<string> {
+  return new Set(Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)));
+}
+
 interface ListedLink {
   readonly ifname: string;
   readonly mtu: number;
@@ -55,13 +61,15 @@ interface ListedLink {
   readonly master?: string;
   readonly ifalias?: string;
   readonly link_type?: string;
+  readonly linkinfo?: { readonly info_data?: Readonly<Record<string, unknown>> };
   readonly addr_info?: readonly { readonly family: string; readonly local: string }[];
 }
 
 export async function readLinks(): Promise<readonly HostLink[]> {
   const listed = JSON.parse(await run('ip', ['-json', '-details', 'address', 'show'])) as readonly ListedLink[];
-  return listed.map(({ ifname, mtu, flags, master, ifalias, link_type: type, addr_info: addresses = [] }) => ({
+  return listed.map(({ ifname, mtu, flags, master, ifalias, link_type: type, linkinfo, addr_info: addresses = [] }) => ({
     name: ifname, mtu, up: flags.includes('UP'), ethernet: type === 'ether', master, alias: ifalias,
+    options: linkinfo?.info_data,
     addresses: addresses.filter(({ family }) => family === 'inet').map(({ local }) => local),
   }));
 }

@@ -16,6 +16,9 @@ export const routeMetrics = { first: 830_000, count: 10_000 } as const;
 export const vxlanPort = 8472;
 /** A bit of the conntrack mark: the connection goes to a Service and needs source NAT. */
 export const masqueradeMark = '0x4000';
+/** Another bit: the connection was redirected from a bridge's port 53 to `dnsServerPort`. */
+export const dnsMark = '0x2000';
+export const dnsServerPort = 7053;
 
 export function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);

@@ -4,17 +4,28 @@
 // with none if it started before the rule existed. A TCP client would keep sending its SYN to a dead node.
 // Established TCP connections are never touched.
 
-import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
-import { memoize } from '../nftables/memoize.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { attempt, run } from '../../host/command.ts';
+import { hostAddresses } from '../podnetwork/host.ts';
+import { dnsServerPort } from '../podnetwork/names.ts';
+import type { Listener } from '../podnetwork/listeners.ts';
 
 /** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. */
 export type Frontends = ReadonlyMap<string, ReadonlySet<string>>;
 
-export function frontendsOf(routes: readonly Route[], pods: readonly AddressedPod[]): Frontends {
+export interface HostFrontends {
+  /** The address of cluster DNS on this node. */
+  readonly gateway?: string | null;
+  /** Host programs that keep their port. */
+  readonly listeners?: readonly Listener[];
+}
+
+export function frontendsOf(
+  routes: readonly Route[], pods: readonly AddressedPod[], { gateway, listeners = [] }: HostFrontends = {},
+): Frontends {
   const frontends = new Map<string, ReadonlySet<string>>();
   for (const route of routes) for (const [key, endpoints] of routeFrontends(route)) frontends.set(key, endpoints);
   for (const { ip, hostPorts } of pods) {
@@ -22,6 +33,10 @@ export function frontendsOf(routes: readonly Route[], pods: readonly AddressedPo
       frontends.set(`${protocol.toLowerCase()} ${hostIP}:${hostPort}`, new Set([`${ip}:${containerPort}`]));
     }
   }
+  for (const { protocol, ip, port } of listeners) {
+    if (ip === '') frontends.delete(`${protocol.toLowerCase()} :${port}`);
+  }
+  if (gateway) frontends.set(`udp ${gateway}:53`, new Set([`${gateway}:${dnsServerPort}`]));
   return frontends;
 }
 
@@ -49,7 +64,7 @@ const entryPattern = /^(udp|tcp) .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+
 
 export async function sweepConntrack(frontends: Frontends): Promise<void> {
   if (frontends.size === 0) return;
-  const own = new Set(Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)));
+  const own = hostAddresses();
   for (const protocol of new Set([...frontends.keys()].map((key) => key.slice(0, 3)))) {
     const scope = ['-f', 'ipv4', '-p', protocol, ...protocol === 'tcp' ? ['--state', 'SYN_SENT'] : []];
     const listing = await run('conntrack', ['-L', ...scope]);

@@ -2,25 +2,31 @@
 // One pass runs at a time. Each step is idempotent, and a step that fails holds up no other.
 
 import { EventEmitter, once } from 'node:events';
+import { sameContent } from '../../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import type { Lan } from '../../../cluster/objects/node-lans.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
-import { ruleset } from '../nftables/ruleset.ts';
+import { bridgeRuleset, ruleset } from '../nftables/ruleset.ts';
 import { openTable } from '../nftables/table.ts';
 import type { Table } from '../nftables/table.ts';
 import { ensureBridge } from '../podnetwork/bridge.ts';
 import type { Bridge } from '../podnetwork/bridge.ts';
+import { keepBridgeNetfilter } from '../podnetwork/bridge-netfilter.ts';
 import { releaseHostTraffic, removeAbandoned } from '../podnetwork/cleanup.ts';
+import { ensureConntrackSize } from '../podnetwork/conntrack-size.ts';
 import { allowForwarding, enableSysctl } from '../podnetwork/forwarding.ts';
 import { readLinks, readRoutes } from '../podnetwork/host.ts';
 import type { KernelNames } from '../podnetwork/names.ts';
 import { ensureRoutes, ensureTunnel } from '../podnetwork/routes.ts';
+import { trackSenders } from '../podnetwork/senders.ts';
+import type { Sender } from '../podnetwork/senders.ts';
 import { topologyOf } from '../podnetwork/topology.ts';
 import { affectedFrontends, frontendsOf, sweepConntrack } from './conntrack-sweep.ts';
 import type { Frontends } from './conntrack-sweep.ts';
+import type { Listener } from '../podnetwork/listeners.ts';
 
 export interface Wanted {
   readonly plan: NetworkPlan;
@@ -28,6 +34,8 @@ export interface Wanted {
   readonly pods: readonly AddressedPod[];
   /** The container runtime puts its sandboxes on a bridge. */
   readonly bridged: boolean;
+  /** Programs on the host whose port is also a node port or host port. */
+  readonly listeners?: readonly Listener[];
 }
 
 export interface KernelOptions {
@@ -44,6 +52,9 @@ const loadRules = 'load the nftables rules', setUpBridge = 'set up the pod bridg
 export class Kernel {
   readonly #options: KernelOptions;
   readonly #table: Table;
+  readonly #bridgeTable: Table;
+  readonly #keepBridgeNetfilter: () => void;
+  readonly #readSenders: ReturnType<typeof trackSenders>;
   readonly #passes = new EventEmitter().setMaxListeners(0);
   readonly #timer: NodeJS.Timeout;
   /** Why a step last failed, by step. */
@@ -54,6 +65,7 @@ export class Kernel {
   #bridge: Bridge | null = null;
   #lans: readonly Lan[] | null = null;
   #hasTunnel = false;
+  #senders: readonly Sender[] = [];
   /** What the links were last set up from, and when. */
   #linked = { inputs: '', atMs: 0 };
   #last: Promise<unknown> = Promise.resolve();
@@ -64,6 +76,9 @@ export class Kernel {
     const { table } = options.names;
     this.#options = options;
     this.#table = openTable(table);
+    this.#bridgeTable = openTable(table, 'bridge');
+    this.#keepBridgeNetfilter = keepBridgeNetfilter(options.log);
+    this.#readSenders = trackSenders(options.names);
     if (!options.onLoopback) this.#last = this.#step('clean up', () => removeAbandoned(table, options.log));
     this.#timer = setInterval(() => {
       this.#checkDue = true;
@@ -137,6 +152,8 @@ export class Kernel {
       this.#options.log('the Service rules were flushed, probably by a firewall reload; restoring them');
       this.#swept = new Map();
     }
+    if (check && await this.#bridgeTable.wasFlushed()) this.#loaded = null;
+    if (check && wanted.bridged) this.#keepBridgeNetfilter();
     const { config, self, nodes } = wanted.plan;
     const inputs = (): string => JSON.stringify([config, self, nodes, wanted.bridged, readRoutes()]);
     const overdue = check && performance.now() - this.#linked.atMs >= podNetworkLimits.fullRepairIntervalMs;
@@ -145,7 +162,20 @@ export class Kernel {
       this.#linked = { inputs: inputs(), atMs: performance.now() };
       this.#loaded = null;
     }
+    if (check || this.#loaded === null) await this.#step('read the ARP table', async () => this.#syncSenders(wanted));
     if (this.#loaded !== wanted) await this.#step(loadRules, () => this.#syncRules(wanted));
+    if (overdue) await this.#step('size the connection table', async () => this.#sizeConntrack());
+  }
+
+  #syncSenders({ plan }: Wanted): void {
+    const senders = this.#readSenders(plan.nodes);
+    if (!sameContent(senders, this.#senders)) this.#loaded = null;
+    this.#senders = senders;
+  }
+
+  #sizeConntrack(): void {
+    const warning = ensureConntrackSize();
+    if (warning !== null) this.#options.warn(warning);
   }
 
   async #syncLinks({ plan, bridged }: Wanted): Promise<void> {
@@ -173,11 +203,16 @@ export class Kernel {
 
   async #syncRules(wanted: Wanted): Promise<void> {
     const { names: { bridge }, onLoopback } = this.#options;
-    const { plan: { nodes }, routes, pods } = wanted;
+    const { plan: { nodes, access }, routes, pods, listeners = [] } = wanted;
     const subnet = this.#bridge?.subnet ?? null;
-    await this.#table.load(ruleset({ bridge, subnet, onLoopback, hasTunnel: this.#hasTunnel, nodes, routes, pods }));
+    const input = {
+      bridge, subnet, onLoopback, hasTunnel: this.#hasTunnel, nodes, routes, pods, access, listeners, senders: this.#senders,
+    };
+    await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)',
+      () => this.#bridgeTable.load(bridgeRuleset(input)));
+    await this.#table.load(ruleset(input));
     this.#loaded = wanted;
-    const frontends = frontendsOf(routes, pods);
+    const frontends = frontendsOf(routes, pods, { listeners, gateway: subnet && firstAddress(subnet) });
     await this.#step('move clients off removed endpoints (is the package conntrack installed?)', async () => {
       const affected = affectedFrontends(this.#swept, frontends);
       this.#swept = frontends;

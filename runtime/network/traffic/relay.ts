@@ -1,7 +1,8 @@
 // Decides which ports the user-space proxy serves: those on loopback addresses, which the kernel doesn't forward
 // from, or all of them where the peer can't program the kernel.
 
-import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { isLoopback, overlaps, parseSubnet } from '../../../cluster/objects/ipv4.ts';
+import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import type { ProxyRoute } from './proxy.ts';
@@ -25,4 +26,15 @@ export function relayedRoutes(
       address: hostIP || address,
     })));
   return [...hostPorts, ...services];
+}
+
+/** Applies the cluster's `externalSourceRanges`, on top of a Service's own ranges. */
+export function forAllowedClients(routes: readonly ProxyRoute[], { access, nodes }: NetworkPlan): readonly ProxyRoute[] {
+  if (!access?.externalSourceRanges) return routes;
+  const allowed = [...access.externalSourceRanges, ...nodes.flatMap(({ address }) => parseSubnet(`${address}/32`) ?? [])];
+  return routes.map((route) => ({
+    ...route,
+    sourceRanges: route.sourceRanges?.flatMap((own) =>
+      allowed.filter((range) => overlaps(range, own)).map((range) => (range.size < own.size ? range : own))) ?? allowed,
+  }));
 }

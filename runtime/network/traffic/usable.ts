@@ -2,13 +2,13 @@
 // reaches nft nor holds up other Services.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { contains, isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { contains, firstAddress, isIpv4, isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import type { HostPort, NetworkNode, NetworkPod } from '../../../cluster/ports/pod-network.ts';
 import type { Backend, ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { isEndpoint, isPort, isProtocol } from '../nftables/literals.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
-import { shortHash } from '../podnetwork/names.ts';
+import { dnsServerPort, shortHash } from '../podnetwork/names.ts';
 
 export interface Surroundings {
   readonly hostIP: string;
@@ -40,6 +40,11 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     return false;
   }
 
+  // A connection is redirected only once, so a Service that leads to cluster DNS must name the server's own port.
+  const ownSubnet = nodes.find(({ address }) => address === hostIP)?.subnet, gateway = ownSubnet && firstAddress(ownSubnet);
+  const redirected = (backend: Backend): Backend =>
+    (backend.port === 53 && backend.ip === gateway ? { ...backend, port: dnsServerPort } : backend);
+
   function mayRedirect(route: Route, { ip }: ExternalAddress): boolean {
     // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
     if (!isIpv4(ip) || route.backends.some((backend) => backend.ip === ip && backend.port === route.port)) return false;
@@ -52,7 +57,7 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     return {
       ...route,
       nodePort: isReserved(around, protocol, nodePort, `Service ${name}`) ? 0 : nodePort,
-      backends: route.backends.filter((backend) => isReachable(route, backend)),
+      backends: route.backends.filter((backend) => isReachable(route, backend)).map(redirected),
       externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
       ...local === undefined ? {} : { local: { ...local, backends: local.backends.filter(isEndpoint) } },
     };

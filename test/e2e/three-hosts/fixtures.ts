@@ -98,3 +98,14 @@ export async function whoAmI(host, pod) {
   ]);
   return JSON.parse(answer).status.userInfo.username;
 }
+
+export const node = (script, ...args) => [process.execPath, '-e', script, ...args.map(String)];
+
+/** Prints the first address of each name, or the error's code. */
+export const resolve = (server, ...names) => node(`const [server, ...names] = process.argv.slice(1);
+  const resolver = new (require('dns').promises.Resolver)({ timeout: 6000, tries: 1 });
+  resolver.setServers([server]);
+  Promise.all(names.map((name) => resolver.resolve4(name).then(([ip]) => ip, ({ code }) => code)))
+    .then((all) => console.log(all.join(' ')))`, server, ...names);
+
+export const gatewayOf = ({ ip }) => ip.replace(/\d+$/, '1');

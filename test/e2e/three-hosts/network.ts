@@ -3,7 +3,7 @@
 import { open } from 'node:fs/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../cluster.ts';
-import { answers, eventually, expectAnswers, insidePod, service, webPod } from './fixtures.ts';
+import { answers, eventually, expectAnswers, gatewayOf, insidePod, resolve, service, webPod } from './fixtures.ts';
 
 const shopIP = '10.96.0.20', payrollIP = '10.96.0.21', stickyIP = '10.96.0.22', nearIP = '10.96.0.23';
 const shopNames = ['shop-1', 'shop-2', 'shop-3'], payrollNames = ['payroll-1', 'payroll-3'];
@@ -14,7 +14,8 @@ export function podNetworkTests(test) {
     // As on a host where Docker itself enabled forwarding, under each iptables backend.
     for (const peer of cluster.peers) await peer.ok(['iptables', '-P', 'FORWARD', 'DROP']);
     await cluster.peer(2).run(['iptables-legacy', '-w', '-P', 'FORWARD', 'DROP']);
-    const ports = [{ name: 'http', containerPort: 8080, hostPort: 8001 }, { containerPort: 8080, hostPort: 8002 }];
+    const ports = [{ name: 'http', containerPort: 8080, hostPort: 8001 }, { containerPort: 8080, hostPort: 8002 },
+      { containerPort: 5353, hostPort: 53, protocol: 'UDP' }];
     const first = cluster.peer(1);
     // Server-side apply can't express two ports with one container port.
     await first.ok(['kubectl', '--kubeconfig', first.kubeconfig, 'create', '--validate=false', '-f', '-'],
@@ -224,6 +225,9 @@ export function networkFaultTests(test) {
 
       await second.stop();
       await expectOnly(shop[1], payrollIP, payrollNames);
+      // The first query meets the closed port, and the kernel sends the next ones to another node.
+      const lookup = resolve(gatewayOf(shop[1]), 'shop.default.svc.cluster.local');
+      await eventually('an answer from the standby', () => shop[1].ok(lookup), shopIP);
       await expectOnly(cluster.router, `${second.ip}:30002`, payrollNames);
       await first.apply(udpService('payroll'));
       await second.start();

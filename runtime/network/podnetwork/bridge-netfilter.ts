@@ -8,6 +8,20 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 const setting = '/proc/sys/net/bridge/bridge-nf-call-iptables';
 
+/** Returns a function that turns the setting on again if something has turned it off, or has unloaded its module. */
+export function keepBridgeNetfilter(log: (line: string) => void): () => void {
+  const isOn = (): boolean => existsSync(setting) && readFileSync(setting, 'utf8').trim() === '1';
+  let wasOn = isOn();
+  return () => {
+    if (wasOn && !isOn()) {
+      log('warning: net.bridge.bridge-nf-call-iptables was turned off, but Services and NetworkPolicies need it; '
+        + 'turning it on again (look for it in /etc/sysctl.d)');
+      passBridgeThroughNetfilter(log);
+    }
+    wasOn = isOn();
+  };
+}
+
 /** Says what to do where it can't be had. */
 export function passBridgeThroughNetfilter(log: (line: string) => void): void {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return;
@@ -15,7 +29,7 @@ export function passBridgeThroughNetfilter(log: (line: string) => void): void {
     if (!existsSync(setting)) spawnSync('modprobe', ['br_netfilter'], { stdio: 'ignore' });
     if (readFileSync(setting, 'utf8').trim() !== '1') writeFileSync(setting, '1');
   } catch {
-    log('pods can\'t reach Services whose pods run on the same machine: load the kernel module br_netfilter '
-      + 'and set net.bridge.bridge-nf-call-iptables to 1');
+    log('pods can\'t reach Services whose pods run on the same machine, and NetworkPolicies don\'t apply '
+      + 'between them: load the kernel module br_netfilter and set net.bridge.bridge-nf-call-iptables to 1');
   }
 }

@@ -1,0 +1,133 @@
+// ServiceAddresses: keeps a Service from taking traffic that is meant for someone else. Every node redirects the
+// addresses that a Service names, so a free choice would let its author intercept any connection (CVE-2020-8554).
+// Only what a write adds is checked, so stored Services stay writable.
+
+import { contains } from '../../objects/ipv4.ts';
+import { networkAccessError } from '../../objects/network-access.ts';
+import { networkConfigKey, parseNetworkConfig } from '../../objects/network-config.ts';
+import { internalAddress } from '../../objects/node-network.ts';
+import { keyOf, resources } from '../../objects/objects.ts';
+import {
+  collide, externalIpClaims, grantedClaims, hostPortClaims, internalAddressError, nameOfPort, nodePortClaims,
+} from '../../objects/service-claims.ts';
+import type { Claim } from '../../objects/service-claims.ts';
+import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
+import type { Problem } from '../../protocol/status.ts';
+import { nodePortMax, nodePortMin } from '../../state/allocate.ts';
+import { internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
+import { get, list } from '../../state/query.ts';
+import type { State } from '../../state/state.ts';
+import { authorize } from '../access/authorize.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
+
+const isServiceWrite = ({ writing: { route }, object }: Admission, subresource = ''): boolean =>
+  route.resourceName === resources.services && route.subresource === subresource && object !== null;
+
+export function checkServiceAddresses(write: Admission): Problem | null {
+  const isStatus = isServiceWrite(write, 'status');
+  if (!isStatus && !isServiceWrite(write)) return checkSettings(write);
+  if (isStatus && isBalancerController(write)) return null;
+  const { state } = write.writing, service = write.object as Service, old = write.old as Service | null;
+  const added = (claimsOf: (each: Service) => readonly Claim[]): readonly Claim[] => {
+    const before = new Set(old === null ? [] : claimsOf(old).map(({ ip, port }) => `${ip}:${port}`));
+    return claimsOf(service).filter(({ ip, port }) => !before.has(`${ip}:${port}`));
+  };
+  const external = added(isStatus ? grantedClaims : externalIpClaims), balanced = added((each) => balancerIpClaims(state, each));
+  const exclusive = [...external, ...added(nodePortClaims)];
+  if (exclusive.length === 0 && balanced.length === 0) return null;
+
+  const nodes = new Set(list<Node>(state, resources.nodes).flatMap((node) => internalAddress(node) ?? []));
+  const isAdministrator = mayEditSettings(write);
+  // A load balancer gets the nodes' addresses anyway.
+  const refusal = addressRefusal(state, isStatus ? 'status.loadBalancer' : 'spec.externalIPs', external, isAdministrator)
+    ?? addressRefusal(state, 'spec.loadBalancerIP', balanced.filter(({ ip }) => !nodes.has(ip)), isAdministrator);
+  if (refusal !== null) return denied(write, refusal);
+  const taken = takenClaim(state, service, exclusive, nodes);
+  if (taken === undefined) return null;
+  const conflict = `port ${taken.port} on ${taken.ip || 'the nodes'} is in use in another namespace`;
+  if (!isAdministrator) return denied(write, `${conflict}; choose another port`);
+  write.warnings.push(conflict);
+  return null;
+}
+
+/** Another controller checks the address against its own pools. */
+function balancerIpClaims(state: State, { spec }: Service): readonly Claim[] {
+  const { type, loadBalancerIP: ip, loadBalancerClass, ports = [] } = spec;
+  if (type !== 'LoadBalancer' || !ip || loadBalancerClass !== undefined) return [];
+  if (parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.loadBalancer === 'none') return [];
+  return ports.map((port) => ({ ip, port: nameOfPort(port) }));
+}
+
+function mayUpdate({ writing: { request: { user }, state } }: Admission, path: string, namespace = '', name = ''): boolean {
+  const [resource = '', subresource = ''] = path.split('/');
+  return user !== null && ['update', 'patch'].some((verb) =>
+    authorize({ verb, group: '', version: 'v1', resource, subresource, namespace, name }, user, state).allowed);
+}
+
+/** Such a user could allow any address. */
+const mayEditSettings = (write: Admission): boolean => mayUpdate(write, 'configmaps', 'kube-system', 'shoal-network');
+
+/** It writes the status of Services in all namespaces. */
+const isBalancerController = (write: Admission): boolean => mayUpdate(write, 'services/status');
+
+function addressRefusal(state: State, field: string, claims: readonly Claim[], isAdministrator: boolean): string | null {
+  const access = networkAccessOf(state), internal = internalRanges(state);
+  for (const ip of new Set(claims.map((claim) => claim.ip))) {
+    const error = internalAddressError(ip, internal, access);
+    if (error !== null) return `${field}: ${error}; choose another address`;
+    if (isAdministrator || access.serviceAddressRanges.some((range) => contains(range, ip))) continue;
+    return `${field}: only an administrator may give a Service the address ${ip}, or more ports on it; `
+      + `ask one to add it to serviceAddressRanges in ${networkSettingsName}`;
+  }
+  return null;
+}
+
+/** Two node ports never collide, because the allocator refuses the second. */
+function takenClaim(state: State, service: Service, claims: readonly Claim[], nodes: ReadonlySet<string>): Claim | undefined {
+  if (claims.length === 0) return undefined;
+  const isForeign = ({ metadata }: KubeObject): boolean => metadata.namespace !== service.metadata.namespace;
+  const services = list<Service>(state, resources.services).filter(isForeign);
+  const byPort = (all: readonly Claim[]): ReadonlyMap<string, readonly Claim[]> => Map.groupBy(all, ({ port }) => port);
+  const nodePorts = byPort(services.flatMap(nodePortClaims));
+  const others = byPort([
+    ...services.flatMap((other) => [...grantedClaims(other), ...externalIpClaims(other)]),
+    ...list<Pod>(state, resources.pods).filter(isForeign).flatMap(hostPortClaims),
+  ]);
+  const allocated = new Set(nodePortClaims({ ...service, spec: { ports: service.spec.ports ?? [] } }).map(({ port }) => port));
+  return claims.find((claim) => {
+    const rivals = [...others.get(claim.port) ?? []];
+    if (claim.ip !== '' || !allocated.has(claim.port)) rivals.push(...nodePorts.get(claim.port) ?? []);
+    return rivals.some((rival) => collide(claim, rival, nodes));
+  });
+}
+
+/** A typing error in these settings could open or close the network unnoticed. */
+function checkSettings(write: Admission): Problem | null {
+  const { object, old, writing: { route } } = write;
+  if (route.resourceName !== resources.configMaps || object === null) return null;
+  if (keyOf(resources.configMaps, object) !== networkConfigKey) return null;
+  for (const [key, value] of Object.entries((object as ConfigMap).data ?? {})) {
+    const error = value === (old as ConfigMap | null)?.data?.[key] ? null : networkAccessError(key, value);
+    if (error !== null) return denied(write, error);
+  }
+  return null;
+}
+
+/**
+ * Gives a new load balancer port in the node port range the same number as its node port, if that is free. The
+ * allocator then can't hand the number to another Service, whose node port would hide the load balancer.
+ */
+export function reserveBalancerPorts(write: Admission, object: KubeObject): KubeObject {
+  const service = object as Service;
+  if (!isServiceWrite(write) || service.spec?.type !== 'LoadBalancer') return object;
+  const before = new Set((write.old as Service | null)?.spec.ports?.filter(({ nodePort }) => nodePort).map(nameOfPort));
+  const { ports = [] } = service.spec;
+  const wanting = ports.filter((each) =>
+    !each.nodePort && each.port >= nodePortMin && each.port <= nodePortMax && !before.has(nameOfPort(each)));
+  if (wanting.length === 0) return object;
+  const used = new Set([service, ...list<Service>(write.writing.state, resources.services)]
+    .flatMap(({ spec }) => spec.ports ?? []).map(({ nodePort }) => nodePort));
+  const reserved = ports.map((each) => (wanting.includes(each) && !used.has(each.port) ? { ...each, nodePort: each.port } : each));
+  return { ...service, spec: { ...service.spec, ports: reserved } } as Service;
+}

@@ -1,0 +1,27 @@
+// Reads the cluster's network settings from the state.
+
+import { overlaps, parseSubnet } from '../objects/ipv4.ts';
+import type { Subnet } from '../objects/ipv4.ts';
+import { parseNetworkAccess } from '../objects/network-access.ts';
+import type { NetworkAccess } from '../objects/network-access.ts';
+import { networkConfigKey } from '../objects/network-config.ts';
+import { podSubnet } from '../objects/node-network.ts';
+import { resources } from '../objects/objects.ts';
+import type { ConfigMap, Node } from '../objects/types.ts';
+import { get, list } from './query.ts';
+import { contentsOf } from './state.ts';
+import type { State } from './state.ts';
+
+export const networkSettingsName = 'the ConfigMap kube-system/shoal-network';
+
+export function networkAccessOf(state: State): NetworkAccess {
+  return parseNetworkAccess(get<ConfigMap>(state, networkConfigKey));
+}
+
+/** The ranges of cluster IPs and pods, including the subnets that nodes kept when the pod range was changed. */
+export function internalRanges(state: State): readonly Subnet[] {
+  const podRange = get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'] ?? '';
+  const ranges = [contentsOf(state).serviceCidr, podRange].flatMap((text) => parseSubnet(text) ?? []);
+  const subnets = list<Node>(state, resources.nodes).flatMap((node) => podSubnet(node) ?? []);
+  return [...ranges, ...subnets.filter((subnet) => !ranges.some((range) => overlaps(range, subnet)))];
+}

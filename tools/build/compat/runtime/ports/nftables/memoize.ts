@@ -1,0 +1,3 @@
+// Merged into the core's memoize.
+
+export { memoize } from '../../../../../../cluster/memoize.ts';
