@@ -176,6 +176,17 @@ function writing(it: It): void {
     assert.equal((await harness.open()).recovery.facts, { cluster: 'pond', incarnation: '7' });
   });
 
+  it('a probe completes after the writes before it, and stores nothing', async (harness) => {
+    const { port } = await harness.open();
+    port.write({ token: 1, entries: entriesOf(1, 2) });
+    port.probe?.();
+    await harness.until('probed', () => harness.events.length === 2);
+    assert.equal(harness.events, [{ type: 'persisted', token: 1 }, { type: 'disk-probed', error: null }]);
+    await harness.crash();
+    const { log, facts } = (await harness.open()).recovery;
+    assert.equal([shown(log), facts], [range(1, 2), {}]);
+  });
+
   it('a torn end is cut at start, and the log goes on from there', async (harness) => {
     const { port } = await harness.open();
     port.write({ token: 1, hard: { term: term(1), vote: null }, entries: entriesOf(1, 5) });

@@ -105,6 +105,16 @@ async function until(what: string, condition: () => boolean): Promise<void> {
 
 // ── who ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+test('a dismissed client gets its answer, and then has to connect anew', async (world) => {
+  world.onRequest = ({ id }) => {
+    world.clients.dismiss?.(id);
+    world.clients.respond(id, { status: 503, headers: text, body: 'try another peer' });
+  };
+  const client = session(world), closed = once(client, 'close');
+  assert.is((await http2(client)).body, 'try another peer');
+  await closed;
+});
+
 test('a client is known by its certificate, on either protocol', async (world) => {
   const client = session(world);
   assert.is((await http1(world, { path: '/a?x=1' })).body, 'hello');
