@@ -60,6 +60,8 @@ function peerFlags(command: Command): Command {
     .option('--api-host <host...>', 'where the Kubernetes API listens (default: 0.0.0.0)', apiHosts)
     .option('--api-port <port>', 'the port of the Kubernetes API (default: 6443)', port)
     .option('--tls-san <name>', 'an extra DNS name or IP address for the API\'s certificate; repeatable', tlsSans)
+    .addOption(new Option('--stale-reads <who>', 'who may read old state without a quorum (default: admins)')
+      .choices(['admins', 'none']))
     .option('--cpu <quantity>', 'total CPU that pods may request, such as 4 or 1500m (default: all cores)', milli)
     .option('--memory <quantity>', 'total memory that pods may request, such as 8Gi (default: all)', bytes)
     .option('--system-reserved <list>', 'kept free of pod requests (default: cpu=100m,memory=512Mi)', systemReserved)

@@ -45,6 +45,7 @@ export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, Lo
   readonly apiHost?: string[];
   readonly apiPort?: number;
   readonly tlsSan?: readonly string[];
+  readonly staleReads?: Settings['staleReads'];
   readonly cpu?: number;
   readonly memory?: number;
   readonly systemReserved?: Settings['systemReserved'];
@@ -112,6 +113,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     apiHosts: flags.apiHost ?? known.apiHosts,
     apiPort: flags.apiPort ?? known.apiPort,
     tlsSans: flags.tlsSan ?? known.tlsSans ?? [],
+    staleReads: flags.staleReads ?? known.staleReads,
     cpuMilli: flags.cpu ?? known.cpuMilli,
     memoryBytes: flags.memory ?? known.memoryBytes,
     systemReserved: flags.systemReserved ?? known.systemReserved,

@@ -16,7 +16,8 @@ export const consensusLines: Readonly<Record<string, Wording>> = {
     ? 'its connection closed, and it has not answered since' : `it has not answered for more than ${seconds} s`}`],
   'members/returned': ({ name, seconds }) => ['info', `member ${name} is reachable again after ${seconds} s`],
   'members/no-quorum': ({ needed, missing, of }) => ['warn', `no quorum: this peer needs ${needed === of ? '' : `${needed} of `}${missing} `
-    + 'back to accept writes. If they are lost for good, run `shoal recover`'],
+    + 'back to accept writes. If they have new addresses, restart with --peer HOST:PORT. '
+    + 'If they are lost for good, run `shoal recover`'],
   'members/no-leader': ({ seconds, voters }) => ['warn', `no leader for ${seconds} s, although enough of the voters `
     + `(${voters}) answer. Check their disks, their load and the paths between them`],
   'members/quorum-restored': ({ seconds }) => ['info', `the cluster has a leader again after ${seconds} s`],

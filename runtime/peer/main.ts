@@ -287,7 +287,7 @@ function peerConfig(dir: string, settings: Settings,
       containerRuntimeVersion: containers.version,
     },
     electionTimeoutMs: settings.electionTimeoutMs,
-    join: settings.join, peers: settings.peers ?? [],
+    join: settings.join, peers: settings.peers ?? [], staleReads: settings.staleReads,
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
   };
@@ -326,15 +326,14 @@ function traceTo(log: (line: string) => void, isDebug: boolean): Ports['trace'][
 
 function levelOf(event: Lifecycle): LogLevel {
   if (event.type === 'stopped') return event.reason === toldReason || event.reason === leftReason ? 'info' : 'error';
-  return event.type === 'isolated' ? 'warn' : 'info';
+  return 'info';
 }
 
 function describe(event: Exclude<Lifecycle, { type: 'durable' | 'leader' }>): string {
   switch (event.type) {
     case 'joining': return `joining the cluster through ${event.address}`;
     case 'member': return 'member of the cluster; catching up';
-    case 'isolated': return 'no quorum; running this node\'s pods from its stored state '
-      + '(if the other members have new addresses, restart with --peer HOST:PORT)';
+    case 'isolated': return 'no leader yet; running this node\'s pods from its stored state';
     case 'caught-up': return 'caught up; running';
     case 'stopped': return `stopped: ${event.reason}`;
   }

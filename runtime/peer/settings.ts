@@ -10,6 +10,7 @@ import type { LogSettings } from '../host/logging.ts';
 import { writeOwnFile } from '../host/ownership.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
+import type { StaleReads } from '../../actors/core/core.ts';
 import type { KubeletSettings } from '../../actors/core/kubelet-settings.ts';
 
 export interface Settings extends LogSettings {
@@ -33,6 +34,7 @@ export interface Settings extends LogSettings {
   readonly podRange?: string | undefined;
   /** Further DNS names and IP addresses for the API's certificate. */
   readonly tlsSans?: readonly string[];
+  readonly staleReads?: StaleReads | undefined;
   readonly runtime: RuntimeChoice;
   /** The path of containerd's socket, if it isn't the usual one. */
   readonly runtimeEndpoint?: string | undefined;
