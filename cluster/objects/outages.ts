@@ -1,5 +1,6 @@
 // What pods and Nodes say about how to treat an outage.
 
+import { at } from './fields.ts';
 import { controllerOf } from './objects.ts';
 import type { Node, Pod, PodSpec, PodTemplateSpec } from './types.ts';
 
@@ -20,9 +21,12 @@ export function isReplaceable(pod: Pod): boolean {
 function hasData(spec: PodSpec): boolean {
   const isWritten = (name: string): boolean => [...spec.initContainers ?? [], ...spec.containers]
     .some(({ volumeMounts = [] }) => volumeMounts.some((mount) => mount.name === name && mount.readOnly !== true));
-  return (spec.volumes ?? []).some(({ name, hostPath, persistentVolumeClaim }) =>
-    persistentVolumeClaim !== undefined || (hostPath !== undefined && isWritten(name)));
+  return (spec.volumes ?? []).some((volume) => volume.persistentVolumeClaim !== undefined
+    || ((volume.hostPath !== undefined || isWritableShare(volume)) && isWritten(volume.name)));
 }
+
+/** The old pod of a node that is merely cut off would go on writing to it beside its replacement. */
+const isWritableShare = (volume: object): boolean => at(volume, 'nfs') !== undefined && at(volume, 'nfs.readOnly') !== true;
 
 /** Shortens the tolerations that admission appended to the template's own, if the pod is replaceable. */
 export function withFastFailover(pod: Pod, template: PodTemplateSpec, tolerationSeconds: number): Pod {

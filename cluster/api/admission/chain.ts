@@ -17,7 +17,7 @@ import { withDefaultClass } from './defaultclass.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { nodeRestriction, restrictedNode } from './noderestriction.ts';
-import { mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
+import { mutatingVeto, mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
 import type { Rounds } from './mutatingwebhooks.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { oneDefault, ranked } from './priority.ts';
@@ -71,7 +71,7 @@ export function mutate(write: Written, plugins: readonly Plugin[] = builtIn): Ad
   const last = hooked(judged, first.object, hooks, plugins);
   if (isProblem(last)) return last;
   const object = last.object === write.object ? write.object : classed(last.object);
-  return { write: { ...last, object }, object };
+  return { write: { ...last, object, mutated: true }, object };
 }
 
 /** After the webhooks; where they or the policies changed anything, the built-in plug-ins and they go on. */
@@ -106,6 +106,8 @@ function classed(object: KubeObject): KubeObject {
 /** Why the write is refused; null: it is not. */
 export function validate(given: Admission, plugins: readonly Plugin[] = builtIn): Problem | null {
   const write: Admission = { ...given, named: true };
+  const vetoed = write.mutated === true ? null : mutatingVeto(write);
+  if (vetoed !== null) return vetoed;
   for (const plugin of [...plugins, ...policies]) {
     const refused = plugin.validate?.(write) ?? null;
     if (refused !== null) return refused;

@@ -62,6 +62,20 @@ export function mutatingWebhooks(write: Admission, given: KubeObject, rounds: Ro
   return object;
 }
 
+/** For a request that has no object to patch, such as a deletion or an eviction: mutating webhooks can still refuse it. */
+export function mutatingVeto(write: Admission): Problem | null {
+  for (const hook of hooksOf(write, webhookResources.mutating)) {
+    const invocation = invocationOf(write, hook);
+    if (invocation === null) continue;
+    const verdict = isProblem(invocation) ? invocation : judgement(write, invocation, true);
+    if (isProblem(verdict)) return verdict;
+    const refusal = verdict instanceof CallFailure ? failureOf(hook, verdict, write, 'mutation.webhook.admission.k8s.io/round_0')
+      : verdict.allowed ? null : refusalOf(hook.webhook.name, verdict);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
 /** The object after one webhook, the same one where it changes nothing; null: it is not concerned. */
 function invoked(write: Admission, object: KubeObject, hook: Hook, round: number,
 ): KubeObject | Problem | null {

@@ -23,6 +23,8 @@ export interface Admission {
   readonly name: string;
   /** Whether it has been drawn by now, and refusals tell it. */
   readonly named?: boolean;
+  /** Whether the mutating webhooks have seen it. */
+  readonly mutated?: boolean;
   /** Null for a delete. */
   readonly object: KubeObject | null;
   /** Null for a create. */

@@ -34,7 +34,8 @@ export function claimsOfOrdinal(state: State, set: StatefulSet, ordinal: number)
     const labels = { ...template.metadata?.labels, ...set.spec.selector.matchLabels };
     const owners = deletesWithSet(set) ? { ownerReferences: [ownerReference(set)] } : {};
     const annotations = template.metadata?.annotations ?? {};
-    missing.push({ metadata: { name, labels, annotations, ...owners }, spec: template.spec });
+    const finalizers = template.metadata?.finalizers ?? [];
+    missing.push({ metadata: { name, labels, annotations, finalizers, ...owners }, spec: template.spec });
   }
   return { missing, stale };
 }

@@ -14,11 +14,12 @@ import type { ReconcileContext, Step } from '../controller.ts';
 export function claimCreation(
   state: State, namespace: string, template: ClaimTemplate, user: UserInfo, context: ReconcileContext,
 ): Step {
-  const { name = '', labels = {}, annotations = {}, ownerReferences } = template.metadata ?? {};
+  const { name = '', labels = {}, annotations = {}, finalizers = [], ownerReferences } = template.metadata ?? {};
   const metadata = {
     name, namespace,
     ...Object.keys(labels).length === 0 ? {} : { labels },
     ...Object.keys(annotations).length === 0 ? {} : { annotations },
+    ...finalizers.length === 0 ? {} : { finalizers },
     ...ownerReferences === undefined ? {} : { ownerReferences },
   };
   const created = claimResource.prepareCreate(claimResource.defaults(newborn(

@@ -101,6 +101,31 @@ test("a webhook that protects an object holds against the garbage collector and 
   assert.is(cluster.get('namespaces', namespace), null);
 });
 
+test('a mutating webhook can refuse a deletion too', () => {
+  const cluster = createCluster(1);
+  const asked = webhook(cluster, 'Mutating', ['DELETE'], ['configmaps'], () => ({ allowed: false }));
+  cluster.create(configMap('precious', { ownerReferences: [{ apiVersion: 'v1', kind: 'Secret', name: 'gone', uid: 'gone' }] }));
+  assert.is(asked[0], 'generic-garbage-collector DELETE configmaps');
+  assert.ok(cluster.get('configmaps', 'precious'));
+});
+
+test("a claim gets its template's finalizers", () => {
+  const cluster = createCluster(1), metadata = { name: 'data', finalizers: ['example.com/back-up-first'] };
+  cluster.create(workload('StatefulSet', 'db', { volumeClaimTemplates: [{ metadata, spec: claimSpec() }] }));
+  assert.equal(cluster.get('persistentvolumeclaims', 'data-db-0').metadata.finalizers, [...metadata.finalizers, 'kubernetes.io/pvc-protection']);
+});
+
+test("a replica that writes to an NFS share waits for its node as long as in Kubernetes", () => {
+  for (const [readOnly, seconds] of [[false, 300], [true, 5]]) {
+    const cluster = createCluster(1);
+    cluster.create(workload('Deployment', 'web', {}, {
+      containers: [{ name: 'app', image: 'app:1', volumeMounts: [{ name: 'share', mountPath: '/data' }] }],
+      volumes: [{ name: 'share', nfs: { server: 'nas', path: '/', readOnly } }],
+    }));
+    assert.is(cluster.all('pods')[0].spec.tolerations[0].tolerationSeconds, seconds);
+  }
+});
+
 test('a policy that protects a pod holds against scaling down, taints and preemption', () => {
   const cluster = createCluster(1), admission = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: 'keep' } };
   const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['DELETE'], resources: ['pods'] }];
