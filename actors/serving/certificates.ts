@@ -1,8 +1,9 @@
 // `/shoal/v1/certificates`: shows the CA, renews an administrator's certificate, and starts a rotation.
 
+import type { Authority } from '../../cluster/api/access/authority.ts';
 import { publicKeyInfo } from '../../cluster/api/access/keys.ts';
 import { adminLeaf, issueLeaf } from '../../cluster/api/certificates/leaf.ts';
-import { beginRotation } from '../../cluster/api/certificates/rotation.ts';
+import { announceAuthority, beginRotation } from '../../cluster/api/certificates/rotation.ts';
 import { caBundle, rotationIn, trustIn } from '../../cluster/api/certificates/trust.ts';
 import { decodeBase64 } from '../../cluster/api/resources/base64.ts';
 import { certificateLimits } from '../../cluster/limits/certificates.ts';
@@ -12,6 +13,7 @@ import { failure } from '../../cluster/protocol/status.ts';
 import type { Op } from '../../cluster/state/types.ts';
 import { uuid } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
+import type { PeerStatus } from '../replication/status.ts';
 import type { SubmitOutcome } from '../services.ts';
 import { earlyBuildNodes } from '../../cluster/state/level.ts';
 import { finishUpgradeHint } from '../../cluster/release.ts';
@@ -29,6 +31,7 @@ export interface CertificatesAnswer {
 interface Log {
   submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void): void;
   fresh(done: (fresh: boolean) => void): void;
+  status?(): Pick<PeerStatus, 'members'>;
 }
 
 type Body = Readonly<Record<string, unknown>> | null;
@@ -71,11 +74,36 @@ export function rotateCertificates(core: Core, log: Log, body: Body, respond: (r
     const message = `release 0.1.0 on ${outdated} would keep trusting the old CA; ${finishUpgradeHint}`;
     return respond(failure(409, 'Conflict', message));
   }
-  const nowWallMs = core.ports.clock.wallMs();
-  const ops = beginRotation(core.state, { draw: () => uuid(core.random), nowWallMs, endsAtMs: nowWallMs + grace * 1000 });
-  if (ops === null) return respond(noKeys);
-  log.submit(ops, (outcome) => respond(outcome.ok ? describeCertificates(core, publicKey)
-    : failure(503, 'ServiceUnavailable', `the rotation was not confirmed: ${outcome.refusal.message}; try again`)));
+  const draw = (): string => uuid(core.random), graceMs = grace * 1000;
+
+  function submit(ops: readonly Op[], next: () => void): void {
+    log.submit(ops, (outcome) => outcome.ok ? next()
+      : respond(failure(503, 'ServiceUnavailable', `the rotation was not confirmed: ${outcome.refusal.message}; try again`)));
+  }
+
+  function begin(announced?: Authority): void {
+    const nowWallMs = core.ports.clock.wallMs();
+    const ops = beginRotation(core.state, { draw, nowWallMs, endsAtMs: nowWallMs + graceMs, announced });
+    if (ops === null) respond(noKeys);
+    else submit(ops, () => respond(describeCertificates(core, publicKey)));
+  }
+
+  // Always a new CA: a member that has left since may know the key of one that was announced earlier.
+  const announcement = announceAuthority(core.state, { draw, nowWallMs: core.ports.clock.wallMs() });
+  if (announcement === null) return begin();
+  submit([announcement.op], () => whenAppliedEverywhere(core, log, () => begin(announcement.announced)));
+}
+
+/** Waits until the live members have reported this peer's revision. One that is stuck must not block a revocation. */
+function whenAppliedEverywhere(core: Core, log: Log, done: () => void): void {
+  const { revision } = core.state, deadlineMs = core.now() + certificateLimits.announcementWaitMsMax;
+  const timer = `certificates/${uuid(core.random)}`;
+  function look(): void {
+    const isBehind = log.status?.().members.some(({ liveness, applied }) => liveness !== 'dead' && (applied ?? 0) < revision);
+    if (isBehind === true && core.now() < deadlineMs) core.arm(timer, certificateLimits.announcementPollMs, look);
+    else done();
+  }
+  look();
 }
 
 /** Bytes of an uncompressed P-256 point, which ends the structure. */

@@ -20,6 +20,12 @@ export const certificateLimits = {
   expiryWarningMs: 30 * 24 * 3_600_000,
   /** Timers don't follow the wall clock, so the leader looks at the CA's dates at least this often. */
   rotationCheckMs: 600_000,
+  /** `certs rotate` waits at most this long for live members to report that they trust the new CA, looking this often. */
+  announcementWaitMsMax: 10_000,
+  announcementPollMs: 100,
+  /** An automatic rotation announces its CA this far ahead. One that was announced over a day ago is not used. */
+  announcementLeadMs: 60_000,
+  announcementAgeMsMax: 24 * 3_600_000,
   /** Rotations that a client can miss and still verify the server. Each adds 500 bytes to a handshake. */
   previousAuthoritiesMax: 4,
   /** Signatures checked in the search for one certificate's chain, as in Go. It bounds what a crafted chain costs. */

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import { Agent, get } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -21,7 +21,7 @@ async function shoal(...args) {
 }
 
 async function open(peer, credentials, path = secrets) {
-  const [response] = await once(get(new URL(path, peer.api.server), { ...credentials, agent: false }), 'response');
+  const [response] = await once(get(new URL(path, peer.api.server), { agent: false, ...credentials }), 'response');
   return response.on('error', () => undefined).resume();
 }
 const statusWith = async (peer, credentials) => (await open(peer, credentials)).statusCode;
@@ -75,15 +75,17 @@ on('leaving erases the keys and revokes the kubeconfig, also on open connections
 on('during the grace period old and new credentials both work, without a failed request', async (cluster) => {
   const first = cluster.peer(1), laptop = join(cluster.dir, 'laptop'), statuses = new Set();
   cpSync(first.kubeconfig, laptop);
-  const rotating = { done: false };
+  const rotating = { done: false }, agent = new Agent({ keepAlive: true });
   const rotation = shoal('certs', 'rotate', '--grace', '1h', '--no-wait', '--dir', first.dir)
     .finally(() => { rotating.done = true; });
   while (!rotating.done) {
     for (const credentials of [copied.signed, copied.token, readCredentials(first.kubeconfig)]) {
       statuses.add(await statusWith(first, credentials));
+      statuses.add(await statusWith(cluster.peer(2), { ...credentials, agent }));
     }
   }
   await rotation;
+  agent.destroy();
   assert.equal([...statuses], [200]);
   assert.match(await shoal('status', '--kubeconfig', laptop), 'keys are being rotated');
   await shoal('certs', 'renew', '--kubeconfig', laptop);

@@ -2,8 +2,8 @@
 
 import { authorityKey, peerSecrets } from '../../../cluster/api/access/authority.ts';
 import { newTrust, trustSecretKey } from '../../../cluster/api/aggregation/trust.ts';
-import { beginRotation, endRotation } from '../../../cluster/api/certificates/rotation.ts';
-import { rotationIn, trustIn } from '../../../cluster/api/certificates/trust.ts';
+import { announceAuthority, beginRotation, endRotation } from '../../../cluster/api/certificates/rotation.ts';
+import { rotationIn, storedAuthority, trustIn } from '../../../cluster/api/certificates/trust.ts';
 import type { Rotation } from '../../../cluster/api/certificates/trust.ts';
 import { tokenFromSecret } from '../../../cluster/join.ts';
 import { certificateLimits } from '../../../cluster/limits/certificates.ts';
@@ -24,15 +24,24 @@ export const keyRotationController: ControllerDefinition = {
 };
 
 function reconcile(state: State, _: string, context: ReconcileContext): Reconciliation {
-  const { authorityRenewalMs, expiryWarningMs, rotationCheckMs } = certificateLimits;
-  const { nowWallMs, newUid } = context, trust = trustIn(state), rotation = rotationIn(state);
+  const { authorityRenewalMs, rotationCheckMs } = certificateLimits;
+  const { nowWallMs } = context, trust = trustIn(state), rotation = rotationIn(state);
   if (trust === null) return nothing;
   const dueMs = rotation === null ? trust.expiresAtMs - authorityRenewalMs : parseTime(rotation.endsAt) ?? 0;
   if (nowWallMs < dueMs) return { steps: [], requeueAfterMs: Math.min(rotationCheckMs, dueMs - nowWallMs) };
-  if (rotation !== null) return end(state, rotation, context);
+  return rotation === null ? begin(state, trust.expiresAtMs, context) : end(state, rotation, context);
+}
+
+function begin(state: State, expiresAtMs: number, { nowWallMs, newUid }: ReconcileContext): Reconciliation {
+  const { announcementAgeMsMax, announcementLeadMs, expiryWarningMs, rotationCheckMs } = certificateLimits;
+  const announced = storedAuthority(state)?.upcoming, ageMs = nowWallMs - (parseTime(announced?.announcedAt ?? '') ?? -Infinity);
+  const isUsable = Math.abs(ageMs) <= announcementAgeMsMax;
+  if (isUsable && ageMs < announcementLeadMs) return { steps: [], requeueAfterMs: announcementLeadMs - ageMs };
+  const announcement = isUsable ? null : announceAuthority(state, { draw: newUid, nowWallMs });
+  if (announcement !== null) return { steps: [{ ops: [announcement.op] }], requeueAfterMs: announcementLeadMs };
   // The old CA is trusted until it expires. The lower bound keeps a clock that jumps ahead from revoking it.
-  const endsAtMs = Math.max(trust.expiresAtMs, nowWallMs + expiryWarningMs);
-  const ops = beginRotation(state, { draw: newUid, nowWallMs, endsAtMs });
+  const endsAtMs = Math.max(expiresAtMs, nowWallMs + expiryWarningMs);
+  const ops = beginRotation(state, { draw: newUid, nowWallMs, endsAtMs, announced });
   return { steps: ops === null ? [] : [{ ops }], requeueAfterMs: rotationCheckMs };
 }
 

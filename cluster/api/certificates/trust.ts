@@ -11,6 +11,8 @@ import { readCertificate } from './x509.ts';
 export interface StoredAuthority extends Secret {
   readonly crossSigned?: readonly string[];
   readonly rotation?: Rotation;
+  /** The next CA, from feature level 3. Peers trust it, but it signs nothing yet. `announcedAt` is RFC 3339. */
+  readonly upcoming?: Authority & { readonly announcedAt: string };
 }
 
 export interface Rotation {
@@ -32,6 +34,13 @@ export interface Trust {
    * CA file only once.
    */
   readonly crossSigned: readonly string[];
+  /** The certificate of a CA that is about to take over. */
+  readonly upcoming?: string | undefined;
+}
+
+/** The CAs whose client certificates are accepted. */
+export function clientAuthorities({ authority, previous, upcoming }: Trust): readonly string[] {
+  return [authority.cert, ...previous, ...upcoming === undefined ? [] : [upcoming]];
 }
 
 export const storedAuthority = (state: State): StoredAuthority | null => get<StoredAuthority>(state, authorityKey);
@@ -47,8 +56,8 @@ export function trustIn(state: State): (Trust & { readonly expiresAtMs: number }
   if (!decoded.has(stored)) {
     const authority = authorityIn(state), expiresAtMs = readCertificate(authority?.cert ?? '')?.notAfter;
     if (authority === null || expiresAtMs === undefined) return null;
-    const { rotation, crossSigned = [] } = stored;
-    decoded.set(stored, { authority, previous: rotation?.previous ?? [], crossSigned, expiresAtMs });
+    const { rotation, crossSigned = [], upcoming } = stored;
+    decoded.set(stored, { authority, previous: rotation?.previous ?? [], crossSigned, upcoming: upcoming?.cert, expiresAtMs });
   }
   return decoded.get(stored) ?? null;
 }

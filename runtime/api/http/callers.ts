@@ -16,7 +16,7 @@ export interface Callers {
   answered(exchange: Exchange, status: number): void;
   /** Too many came on this connection that nobody may send: no more is read on it. */
   isBarred(socket: TLSSocket): boolean;
-  /** From now on a revoked certificate counts as none, also on connections that are open. */
+  /** Certificates are judged by these from now on, also on connections that are open. */
   revoke(revocations: Revocations): void;
 }
 
@@ -24,7 +24,7 @@ interface Caller {
   readonly user: UserInfo;
   readonly certificate: X509Certificate;
   checkedAgainst: Revocations | null;
-  isRevoked: boolean;
+  isRefused: boolean;
 }
 
 export function createCallers(): Callers {
@@ -39,9 +39,10 @@ export function createCallers(): Callers {
     if (caller === null) return null;
     if (caller.checkedAgainst !== revocations) {
       caller.checkedAgainst = revocations;
-      caller.isRevoked = revocations?.isCertificateRevoked(caller.certificate) === true;
+      const isTrusted = socket.authorized || revocations?.isCertificateTrusted?.(caller.certificate) === true;
+      caller.isRefused = !isTrusted || revocations?.isCertificateRevoked(caller.certificate) === true;
     }
-    return caller.isRevoked ? null : caller.user;
+    return caller.isRefused ? null : caller.user;
   }
 
   return {
@@ -66,8 +67,7 @@ export function createCallers(): Callers {
 }
 
 function named(socket: TLSSocket): Caller | null {
-  if (!socket.authorized) return null;
-  const { subject, raw, fingerprint256 = '' } = socket.getPeerCertificate() as Partial<PeerCertificate>;
+  const { subject, raw, fingerprint256 = '' } = socket.getPeerCertificate() as Partial<PeerCertificate> | null ?? {};
   const groups = subject?.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
   const name = Array.isArray(subject?.CN) ? subject.CN.at(-1) : subject?.CN;
   // Source: apiserver authentication/request/x509, CommonNameUserConversion.
@@ -75,5 +75,5 @@ function named(socket: TLSSocket): Caller | null {
   const extra = { 'authentication.kubernetes.io/credential-id': [id] };
   if (!name || raw === undefined) return null;
   const user = { name, groups: [...groups, 'system:authenticated'], extra };
-  return { user, certificate: new X509Certificate(raw), checkedAgainst: null, isRevoked: false };
+  return { user, certificate: new X509Certificate(raw), checkedAgainst: null, isRefused: !socket.authorized };
 }
