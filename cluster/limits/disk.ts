@@ -11,6 +11,13 @@ export const diskLimits = {
   diskBacklogBytesMax: 256 * 1024 * 1024,
   /** Emptied segments kept to be written again, which spares filling new ones with zeros. */
   segmentsSpareMax: 2,
+  /** Files of a segment's size that are set aside for a full disk: the log between two snapshots, and both snapshots. */
+  reserveFiles: 8,
+  /** Small files that are set aside for the peer's other files, so that it can start on a full disk. */
+  slackFiles: 4,
+  slackBytes: 1024 * 1024,
+  /** How often a reserve that has been used is replaced, if the disk has room again. */
+  reserveRefillMs: 15_000,
   factsMax: 64,
   factBytesMax: 4_096,
 } as const;

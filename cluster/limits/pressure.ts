@@ -13,6 +13,13 @@ export const pressureLimits = {
   evictionGraceMs: 1_000,
   /** A condition outlasts its cause by this long so that it doesn't flap, as in Kubernetes. */
   transitionMs: 300_000,
+  /** Disk pressure ends this soon once the disk is clear of its threshold by this share. Disks don't refill by themselves. */
+  diskTransitionMs: 10_000,
+  diskClearShare: 0.1,
+  /** How long to wait for the figures of all containers before a victim is chosen among the measured ones. */
+  figuresWaitMs: 6_000,
   /** Evicting a pod that uses less disk than this would destroy it and free nothing worth having. */
   reclaimableBytesMin: 1024 * 1024,
+  /** The same for inodes. Every pod has a few dozen. */
+  reclaimableInodesMin: 100,
 } as const;

@@ -19,6 +19,21 @@ export interface Threshold {
 
 export type Thresholds = Readonly<Partial<Record<PressureSignal, Threshold>>>;
 
+/** `containerfs` holds logs and images' VOLUMEs, if the runtime keeps them on a third disk. It has the thresholds of `imagefs`. */
+export type Disk = 'nodefs' | 'imagefs' | 'containerfs';
+
+/** What is on one file system. Two names of the same file system have the same contents. */
+export interface DiskContents {
+  /** emptyDirs and the pods' other files. */
+  readonly holdsPods: boolean;
+  readonly holdsImages: boolean;
+  /** By container ID. Inodes are counted only while some disk is short of them. */
+  readonly bytes: Readonly<Record<string, number>>;
+  readonly inodes: Readonly<Record<string, number>>;
+}
+
+export type Signal = PressureSignal | 'containerfs.available' | 'containerfs.inodesFree';
+
 export interface Supply {
   readonly available: number;
   readonly capacity?: number;
@@ -28,8 +43,10 @@ export interface Supply {
 
 export interface PressureReading {
   /** A signal that can't be measured on this host is left out. */
-  readonly signals: Readonly<Partial<Record<PressureSignal, Supply>>>;
-  /** The size of the writable layer and logs, by container ID. */
+  readonly signals: Readonly<Partial<Record<Signal, Supply>>>;
+  /** Absent if everything is on one file system. */
+  readonly disks?: Readonly<Partial<Record<Disk, DiskContents>>>;
+  /** The size of the writable layer, logs, termination message and image VOLUMEs on all disks, by container ID. */
   readonly diskBytes: Readonly<Record<string, number>>;
   /** Why a container couldn't be measured, by its ID. */
   readonly diskErrors?: Readonly<Record<string, string>>;

@@ -20,7 +20,7 @@ const files = (...patterns: string[]): Entry =>
 const trees = (...patterns: string[]): Entry => ({ name: exactly(patterns), holds: 'tree' });
 const folder = (pattern: string, ...holds: Entry[]): Entry => ({ name: exactly([pattern]), holds });
 
-export const logLayout: Layout = [files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', 'next.tmp', '(spare|reserve|slack)-\\d+')];
+export const logLayout: Layout = [files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', '(next|reserve).tmp', '(spare|reserve|slack)-\\d+')];
 
 export const podUidPattern = exactly([uid]);
 /** Marks the directory of a pod whose uid is no UUID. */

@@ -10,6 +10,7 @@ import { parts } from './data-layout.ts';
 import type { Entry, Layout, Part } from './data-layout.ts';
 import { replaceFile } from './replace-file.ts';
 import type { ReplaceOptions } from './replace-file.ts';
+import { withRoom } from './room.ts';
 
 const allParts = Object.keys(parts) as Part[];
 
@@ -61,7 +62,7 @@ export function writeOwnFile(dir: string, file: string, text: string, options: O
   const path = pathOf(dir, file);
   refuseForeignFiles(dir, settings);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  replaceFile(path, text, how);
+  withRoom(dir, () => replaceFile(path, text, how));
 }
 
 export function eraseFile(dir: string, file: string): void {

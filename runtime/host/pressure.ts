@@ -1,14 +1,30 @@
 // The pressure port: reads the host's free memory, disk, inodes and process IDs without blocking the event loop.
 
-import { readFile, statfs } from 'node:fs/promises';
+import type { StatsFs } from 'node:fs';
+import { readFile, stat, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { HostEvent } from '../../cluster/ports/host.ts';
-import type { PressurePort, PressureReading, PressureSignal, Supply, Thresholds } from '../../cluster/ports/pressure.ts';
+import type {
+  Disk, DiskContents, PressurePort, PressureReading, PressureSignal, Signal, Supply, Thresholds,
+} from '../../cluster/ports/pressure.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
 export interface RuntimeStorage {
   /** Null if the data is in the peer's directory. */
   root(): Promise<string | null>;
+  /** Where logs and images' VOLUMEs go, if that may be another disk. */
+  containerRoot?(): Promise<string | null>;
   usedBytes(container: string): Promise<number>;
+  /** The same by place. Without it, everything counts as being in `root`. */
+  shares?(container: string, unit: DiskUnit): Promise<readonly DiskShare[]>;
+}
+
+export type DiskUnit = 'bytes' | 'inodes';
+
+export interface DiskShare {
+  /** Null stands for the runtime's `root`. */
+  readonly path: string | null;
+  readonly amount: number;
 }
 
 /** Kubernetes' percentages, capped so that a large disk with 100 GB left doesn't count as full. */
@@ -30,45 +46,104 @@ export interface PressureOptions {
 }
 
 interface Level {
-  readonly signal: PressureSignal;
+  readonly signal: Signal;
   readonly available: number;
   readonly capacity: number;
 }
 
+interface Place {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly device: number | null;
+}
+
 export function createPressure({ dir, storage, thresholds, deliver }: PressureOptions): PressurePort {
-  let root: string | null = null, rootAsked = false;
+  let root: string | null = null, containerRoot: string | null = null, rootAsked = false;
+  const deviceOf = singleFlight((path) => stat(path).then(({ dev }) => dev, () => null));
+  const spaceOf = singleFlight((path) => statfs(path));
 
   // Readings don't wait for this, because the engine may hang just when the node is short of memory.
-  function findRoot(): void {
+  function findRoots(): void {
     rootAsked = true;
-    storage.root().then((path) => { root = path; }, () => { rootAsked = false; });
+    Promise.all([storage.root(), storage.containerRoot?.() ?? null])
+      .then((paths) => { [root, containerRoot] = paths; }, () => { rootAsked = false; });
   }
 
-  async function read(containers: readonly string[]): Promise<PressureReading> {
-    if (!rootAsked) findRoot();
-    const diskBytes: Record<string, number> = {}, diskErrors: Record<string, string> = {};
-    for (const id of containers) {
-      try {
-        diskBytes[id] = await storage.usedBytes(id);
-      } catch (error) {
-        diskErrors[id] = error instanceof Error ? error.message : String(error);
-      }
+  async function findDisks(): Promise<Place[]> {
+    const places: Place[] = [];
+    for (const [disk, path] of [['nodefs', dir], ['imagefs', root], ['containerfs', containerRoot]] as const) {
+      if (path === null) continue;
+      const device = await deviceOf(path);
+      if (disk !== 'containerfs' || places.every((place) => place.device !== device)) places.push({ disk, path, device });
     }
-    const sources = [memory(), processIds(), fileSystem('nodefs', dir), fileSystem('imagefs', root)];
+    return places;
+  }
+
+  async function readSignals(places: readonly Place[]): Promise<Partial<Record<Signal, Supply>>> {
+    const sources = [memory(), processIds(), ...places.map(async ({ disk, path }) => fileSystem(disk, await spaceOf(path)))];
     const levels = await Promise.all(sources.map((source) => source.catch(() => [])));
-    const signals: Partial<Record<PressureSignal, Supply>> = {};
+    const signals: Partial<Record<Signal, Supply>> = {};
     for (const { signal, available, capacity } of levels.flat()) {
-      const { amount = Infinity, percent } = thresholds?.[signal] ?? defaultThresholds[signal];
+      const name = signal.replace('containerfs', 'imagefs') as PressureSignal;
+      const { amount = Infinity, percent } = thresholds?.[name] ?? defaultThresholds[name];
       const threshold = Math.min(amount, percent === undefined ? Infinity : Math.floor(capacity * percent / 100));
       // Some file systems, such as btrfs, report no inodes at all.
       if (capacity > 0 && available >= 0) signals[signal] = { available, capacity, threshold };
     }
-    return { signals, diskBytes, diskErrors };
+    return signals;
+  }
+
+  /** By device. */
+  async function sharesOf(id: string, unit: DiskUnit): Promise<Map<number | null, number>> {
+    const shares = await storage.shares?.(id, unit) ?? (unit === 'bytes' ? [{ path: null, amount: await storage.usedBytes(id) }] : []);
+    const byDevice = new Map<number | null, number>();
+    for (const { path, amount } of shares.filter((share) => share.amount > 0)) {
+      const device = await deviceOf(path ?? root ?? dir);
+      byDevice.set(device, (byDevice.get(device) ?? 0) + amount);
+    }
+    return byDevice;
+  }
+
+  async function read(containers: readonly string[]): Promise<PressureReading> {
+    if (!rootAsked) findRoots();
+    const places = await findDisks(), before = await readSignals(places);
+    const lacksInodes = Object.entries(before).some(([signal, each]) => signal.endsWith('inodesFree') && each.available < each.threshold);
+    const podsDevice = await deviceOf(join(dir, 'pods')) ?? places[0]?.device, imagesDevice = root === null ? undefined : await deviceOf(root);
+    const contents = places.map(({ disk, device }) => {
+      const used: Record<DiskUnit, Record<string, number>> = { bytes: {}, inodes: {} };
+      return { disk, device, used };
+    });
+    const diskBytes: Record<string, number> = {}, diskErrors: Record<string, string> = {};
+    for (const id of containers) {
+      try {
+        for (const unit of lacksInodes ? ['bytes', 'inodes'] as const : ['bytes'] as const) {
+          const shares = await sharesOf(id, unit);
+          for (const { device, used } of contents) used[unit][id] = shares.get(device) ?? 0;
+          if (unit === 'bytes') diskBytes[id] = [...shares.values()].reduce((a, b) => a + b, 0);
+        }
+      } catch (error) {
+        diskErrors[id] = error instanceof Error ? error.message : String(error);
+      }
+    }
+    const disks = Object.fromEntries(contents.map(({ disk, device, used }): [Disk, DiskContents] =>
+      [disk, { ...used, holdsPods: device === podsDevice, holdsImages: device === imagesDevice }]));
+    // Measuring containers takes long enough for the first figures to be out of date.
+    return { signals: containers.length === 0 ? before : await readSignals(places), disks, diskBytes, diskErrors };
   }
 
   return {
     measure: (op, containers) =>
       void read(containers).then((event) => deliver({ type: 'host', port: 'pressure', op, event })),
+  };
+}
+
+/** Shares a call that is under way, so that a disk that hangs takes one thread, however often it is asked. */
+function singleFlight<T>(read: (path: string) => Promise<T>): (path: string) => Promise<T> {
+  const pending = new Map<string, Promise<T>>();
+  return (path) => {
+    const result = pending.get(path) ?? read(path).finally(() => pending.delete(path));
+    pending.set(path, result);
+    return result;
   };
 }
 
@@ -86,9 +161,7 @@ async function processIds(): Promise<Level[]> {
   return [{ signal: 'pid.available', available: Math.max(0, capacity - tasks), capacity }];
 }
 
-async function fileSystem(name: 'nodefs' | 'imagefs', path: string | null): Promise<Level[]> {
-  if (path === null) return [];
-  const { bsize, blocks, bavail, files, ffree } = await statfs(path);
+function fileSystem(name: Disk, { bsize, blocks, bavail, files, ffree }: StatsFs): Level[] {
   return [
     { signal: `${name}.available`, available: bavail * bsize, capacity: blocks * bsize },
     { signal: `${name}.inodesFree`, available: ffree, capacity: files },

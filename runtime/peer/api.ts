@@ -9,6 +9,7 @@ import { adminCertificate, keepTrust, servingCertificate } from './authority.ts'
 import { makeDefinitionsAhead } from '../api/descriptions.ts';
 import { renewalMs } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
+import { withRoom } from '../host/room.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
 import type { KubeconfigPeer } from '../api/http/kubeconfig.ts';
 import { revocationsOf } from '../api/http/revocation.ts';
@@ -96,7 +97,8 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
   function saveKubeconfig(): void {
     if (credentials === null) return;
     savedContexts = JSON.stringify(contexts());
-    writeKubeconfig(join(dir, 'kubeconfig'), credentials.ca, credentials.admin, contexts(), settings.name);
+    const { ca, admin } = credentials;
+    withRoom(dir, () => writeKubeconfig(join(dir, 'kubeconfig'), ca, admin, contexts(), settings.name));
   }
 
   const contextsTimer = setInterval(() => {

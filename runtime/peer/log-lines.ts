@@ -14,6 +14,7 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
   ...consensusLines,
   ...pathLines,
+  'eviction/skipped': ({ message }) => ['warn', String(message)],
   'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
   'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready after ${seconds} s`],
   'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],

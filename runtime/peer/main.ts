@@ -39,6 +39,7 @@ import { createPaths } from '../network/paths.ts';
 import { createNetwork } from '../replication/libp2p.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { eraseFile, refuseForeignFiles, writeOwnFile } from '../host/ownership.ts';
+import { withRoomAsync } from '../host/room.ts';
 import { machineIds } from '../host/machine.ts';
 import { nodeCapacity } from './node-resources.ts';
 import { protectFromOomKiller } from '../host/oom-score.ts';
@@ -82,7 +83,7 @@ export async function startPeer(dir: string, given: Settings,
   if (given.membership !== 'none' && given.membership !== 'member') throw notAMember(dir, given.membership);
   // The identity comes first, because it marks the directory as a peer's.
   await loadIdentity(dir, given);
-  const disk = await openDisk(dir, events.deliver, keyFile === null ? {} : { keyFile });
+  const disk = await openDisk(dir, events.deliver, { keepsReserve: true, ...keyFile !== null && { keyFile } });
   const origin = await originOf(dir, given, disk.recovery);
   writeSettings(dir, given);
   const network = await createNetwork({
@@ -93,13 +94,14 @@ export async function startPeer(dir: string, given: Settings,
   });
   const flows = createFlowStreams((): ContainersPort => containers);
   const traffic = await openTraffic(given, network.peerId, warn);
-  const containers = await openContainers({
+  const containers = await withRoomAsync(dir, () => openContainers({
     podNetwork: traffic, endpoint: given.runtimeEndpoint,
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
     hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
-  });
+  }));
   const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver: events.deliver });
-  if (containers.files !== undefined) await requireSharedFiles(containers.files, dir);
+  const { files } = containers;
+  if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);

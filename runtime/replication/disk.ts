@@ -13,6 +13,7 @@ import type { Index } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { SnapshotMeta } from '../../cluster/protocol/log.ts';
 import type { DiskEvent, DiskPort, DiskRecovery, DiskWrite } from '../../cluster/ports.ts';
+import { withRoomAsync } from '../host/room.ts';
 import { syncDirectory } from './disk/files.ts';
 import { lockDirectory } from './disk/lock.ts';
 import { probeDirectory } from './disk/probe.ts';
@@ -21,6 +22,7 @@ import type { DiskRecord } from './disk/records.ts';
 import { recoverFolder } from './disk/recover.ts';
 import type { Recovered } from './disk/recover.ts';
 import { finishExchange, isUnsealed, reseal } from './disk/reseal.ts';
+import { keepReserve } from './disk/reserve.ts';
 import { openSeal } from './disk/seal.ts';
 import type { Seal } from './disk/seal.ts';
 import { inChunks, publishSnapshot, writeSnapshot } from './disk/snapshots.ts';
@@ -39,6 +41,8 @@ export interface DiskOptions {
   readonly segmentBytes?: number;
   /** Where the keys are that all of it is encrypted with; `DIR/disk.key` unless told otherwise. */
   readonly keyFile?: string;
+  /** Set space aside, so that the log goes on when the disk is full. */
+  readonly keepsReserve?: boolean;
 }
 
 /** Opens the directory, made if it is not there. Throws if another process has it or it is damaged. */
@@ -47,7 +51,7 @@ export async function openDisk(
 ): Promise<Disk> {
   const folder = join(directory, 'log');
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  const lock = await lockDirectory(directory);
+  const lock = await withRoomAsync(directory, () => lockDirectory(directory));
   try {
     await finishExchange(directory, folder);
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -62,10 +66,12 @@ export async function openDisk(
       const { snapshot } = recovered.recovery.log;
       await writer.write([{ kind: 'replace', index: snapshot.index, term: snapshot.term }]);
     }
+    const stopReserve = options.keepsReserve === true ? keepReserve(folder) : null;
     return {
       port: queue.port,
       recovery: recovered.recovery,
       async close() {
+        await stopReserve?.();
         await queue.close();
         await writer.close();
         await lock.release();

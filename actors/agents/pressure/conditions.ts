@@ -1,7 +1,8 @@
 // The Node conditions that report pressure, and which new pods a node under pressure accepts.
 
+import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import type { Condition, Pod } from '../../../cluster/objects/types.ts';
-import type { PressureReading, PressureSignal } from '../../../cluster/ports/pressure.ts';
+import type { Disk, PressureReading, Signal } from '../../../cluster/ports/pressure.ts';
 import type { Verdict } from '../pod/context.ts';
 
 export type Pressure = 'MemoryPressure' | 'DiskPressure' | 'PIDPressure';
@@ -9,25 +10,30 @@ export type Pressure = 'MemoryPressure' | 'DiskPressure' | 'PIDPressure';
 export interface Shortage {
   readonly pressure: Pressure;
   readonly resource: 'memory' | 'ephemeral-storage' | 'inodes' | 'pids';
+  readonly disk?: Disk;
   readonly available: number;
   readonly threshold: number;
 }
 
 /** The most urgent comes first. */
-const signals: readonly (readonly [PressureSignal, Pressure, Shortage['resource']])[] = [
-  ['memory.available', 'MemoryPressure', 'memory'],
-  ['pid.available', 'PIDPressure', 'pids'],
-  ['nodefs.available', 'DiskPressure', 'ephemeral-storage'],
-  ['imagefs.available', 'DiskPressure', 'ephemeral-storage'],
-  ['nodefs.inodesFree', 'DiskPressure', 'inodes'],
-  ['imagefs.inodesFree', 'DiskPressure', 'inodes'],
+const signals: readonly (readonly [Signal, Pick<Shortage, 'pressure' | 'resource' | 'disk'>])[] = [
+  ['memory.available', { pressure: 'MemoryPressure', resource: 'memory' }],
+  ['pid.available', { pressure: 'PIDPressure', resource: 'pids' }],
+  ...([['available', 'ephemeral-storage'], ['inodesFree', 'inodes']] as const).flatMap(([figure, resource]) =>
+    (['nodefs', 'imagefs', 'containerfs'] as const).map((disk) => [`${disk}.${figure}`, { pressure: 'DiskPressure', resource, disk }] as const)),
 ];
 
 export function shortagesIn(reading: PressureReading): Shortage[] {
-  return signals.flatMap(([signal, pressure, resource]) => {
+  return signals.flatMap(([signal, kind]) => {
     const supply = reading.signals[signal];
-    return supply !== undefined && supply.available < supply.threshold ? [{ pressure, resource, ...supply }] : [];
+    return supply !== undefined && supply.available < supply.threshold ? [{ ...kind, ...supply }] : [];
   });
+}
+
+/** False for a reading without disks, such as one that timed out. */
+export function areDisksClear(reading: PressureReading): boolean {
+  const supplies = signals.flatMap(([signal, { disk }]) => disk === undefined ? [] : reading.signals[signal] ?? []);
+  return supplies.length > 0 && supplies.every(({ available, threshold }) => available >= threshold * (1 + pressureLimits.diskClearShare));
 }
 
 const wording = {

@@ -10,12 +10,13 @@ import type { RootActor } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
 import type { PodContext, Verdict } from '../pod/context.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
-import { pressureConditions, pressures, shortagesIn } from './conditions.ts';
-import type { Pressure } from './conditions.ts';
+import { areDisksClear, pressureConditions, pressures, shortagesIn } from './conditions.ts';
+import type { Pressure, Shortage } from './conditions.ts';
 import { evictionMachine } from './machine.ts';
 import { hasStorageLimit, overStorageLimits, victimOf } from './victims.ts';
 import type { Victim } from './victims.ts';
-import { measureDisks, readPressure, useOf } from './measure.ts';
+import { measureDisks, readPressure } from './measure.ts';
+import { diskShares, runtimeShares } from './shares.ts';
 import { createImageCollector } from './image-collector.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { objectKey } from '../../../cluster/ids.ts';
@@ -39,7 +40,7 @@ interface EvictablePod {
 export interface EvictionParts {
   /** By UID. */
   readonly pods: ReadonlyMap<string, EvictablePod>;
-  readonly volumes: Pick<VolumeManager, 'measure'>;
+  readonly volumes: Pick<VolumeManager, 'measure'> & Partial<Pick<VolumeManager, 'footprint' | 'memoryBytes'>>;
   readonly recorder: Recorder;
   readonly conditionsChanged: () => void;
 }
@@ -50,41 +51,68 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   const port = services.host?.ports.pressure;
   const lastSeenMs = new Map<Pressure, number>();
   const loops: RootActor<typeof evictionMachine>[] = [];
-  let active: readonly Pressure[] = [], diskIsShort = false, storageCheckedMs = -Infinity;
+  let active: readonly Pressure[] = [], diskIsShort = false, imagesCanHelp = false, storageCheckedMs = -Infinity;
+  let disksClearMs = Infinity, figuresMissingMs = Infinity;
+  /** The shortages that have been reported as beyond the help of an eviction. */
+  const reported = new Set<Pressure>();
 
   const candidates = (): PodContext[] =>
     [...parts.pods.values()].filter((actor) => actor.holdsResources()).map((actor) => actor.context());
 
   const allPods = (): PodContext[] => [...parts.pods.values()].map((actor) => actor.context());
-  const images = createImageCollector(services, allPods, (reason, message) => {
+  const images = createImageCollector(services, allPods, warn);
+
+  function warn(reason: string, message: string): void {
     const node = get(services.state(), objectKey(resources.nodes, '', services.self.name));
     if (node !== null) parts.recorder.event(node, 'Warning', reason, message);
-  });
+  }
+
+  function reportNoVictim({ pressure, resource, disk }: Shortage, why: string): void {
+    if (reported.has(pressure)) return;
+    reported.add(pressure);
+    const message = `The node is low on ${resource}${disk === undefined ? '' : ` (${disk})`}, but no pod is evicted: ${why}`;
+    warn('EvictionSkipped', message);
+    services.trace('eviction', 'skipped', { message });
+  }
 
   function observe(seen: readonly Pressure[]): void {
     const nowMs = services.nowMs(), before = active;
     for (const pressure of seen) lastSeenMs.set(pressure, nowMs);
+    if (nowMs - disksClearMs >= pressureLimits.diskTransitionMs) lastSeenMs.delete('DiskPressure');
     active = pressures.filter((each) => nowMs - (lastSeenMs.get(each) ?? -Infinity) < pressureLimits.transitionMs);
+    for (const each of reported) if (!active.includes(each)) reported.delete(each);
     if (active.join() !== before.join()) parts.conditionsChanged();
   }
 
   function checkNode(done: Done<Victim[]>): void {
     readPressure(services, [], (reading) => {
       const shortages = shortagesIn(reading);
+      disksClearMs = areDisksClear(reading) ? Math.min(disksClearMs, services.nowMs()) : Infinity;
       observe(shortages.map(({ pressure }) => pressure));
       const diskWasShort = diskIsShort;
       diskIsShort = shortages.some(({ pressure }) => pressure === 'DiskPressure');
+      imagesCanHelp = shortages.some(({ disk }) => disk !== undefined && reading.disks?.[disk]?.holdsImages !== false);
       if (diskIsShort && !diskWasShort) storageCheckedMs = -Infinity;
-      if (!diskIsShort) images.observe(reading.signals['imagefs.available']);
+      if (!imagesCanHelp) images.observe(reading.signals['imagefs.available']);
       const shortage = shortages.find(({ pressure }) => pressure !== 'DiskPressure');
-      if (shortage === undefined) return done([]);
-      services.runtime({ call: 'usage' }, (result) => {
-        // Without figures, the choice of a victim would be arbitrary.
-        if (!result.ok || result.usage === undefined) return done([]);
-        const bytes = Object.fromEntries(result.usage.containers.map(({ id, memoryBytes }) => [id, memoryBytes]));
-        const victim = victimOf(shortage, candidates().map((facts) => useOf(facts, bytes, {})));
-        done(victim === null ? [] : [victim]);
-      });
+      if (shortage !== undefined) return chooseByUsage(shortage, done);
+      figuresMissingMs = Infinity;
+      done([]);
+    });
+  }
+
+  // Without figures, the choice of a victim would be arbitrary.
+  function chooseByUsage(shortage: Shortage, done: Done<Victim[]>): void {
+    services.runtime({ call: 'usage', ...shortage.resource === 'pids' && { detailed: true } }, (result) => {
+      if (!result.ok || result.usage === undefined) return done([]);
+      const { measured, isIncomplete } = runtimeShares(shortage, candidates(), result.usage, (uid) => parts.volumes.memoryBytes?.(uid) ?? 0);
+      figuresMissingMs = isIncomplete ? Math.min(figuresMissingMs, services.nowMs()) : Infinity;
+      if (isIncomplete && services.nowMs() - figuresMissingMs < pressureLimits.figuresWaitMs) return done([]);
+      // A pod whose containers are all waiting needs no figures, but it isn't the cause either.
+      const running = measured.filter(({ containers }) => Object.values(containers).some((amount) => amount > 0));
+      const victim = victimOf(shortage, isIncomplete ? running : measured);
+      if (victim === null && isIncomplete) reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
+      done(victim === null ? [] : [victim]);
     });
   }
 
@@ -92,7 +120,8 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     if (services.nowMs() - storageCheckedMs < pressureLimits.storageIntervalMs) return done([]);
     if (!diskIsShort) return measurePods(false, done);
     storageCheckedMs = services.nowMs();
-    images.removeAll(() => measurePods(true, done));
+    if (imagesCanHelp) images.removeAll(() => measurePods(true, done));
+    else measurePods(true, done);
   }
 
   function measurePods(measuresAll: boolean, done: Done<Victim[]>): void {
@@ -101,10 +130,14 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     storageCheckedMs = services.nowMs();
     measureDisks(services, parts, pods, (uses, reading) => {
       const over = overStorageLimits(uses);
-      const shortage = shortagesIn(reading).find(({ pressure }) => pressure === 'DiskPressure');
-      const victim = over.length === 0 && measuresAll && shortage !== undefined ? victimOf(shortage, uses) : null;
-      done(victim === null ? over : [victim]);
-    });
+      if (over.length > 0 || !measuresAll) return done(over);
+      const shortages = shortagesIn(reading).filter(({ pressure }) => pressure === 'DiskPressure');
+      const [victim] = shortages.flatMap((shortage) => victimOf(shortage, diskShares(shortage, pods, uses, reading)) ?? []);
+      if (victim === undefined && shortages[0] !== undefined) {
+        reportNoVictim(shortages[0], "that would free too little. Claims, host paths or the host's own files take the space; see `shoal status`");
+      }
+      done(victim === undefined ? [] : [victim]);
+    }, measuresAll);
   }
 
   function evict({ pod, verdict }: Victim): void {

@@ -5,11 +5,13 @@ import type { PressureReading } from '../../../cluster/ports/pressure.ts';
 import type { Recorder } from '../../recorder.ts';
 import type { PeerServices } from '../../services.ts';
 import type { PodContext } from '../pod/context.ts';
+import { noFootprint } from '../pod/volumes/footprint.ts';
+import type { Footprint } from '../pod/volumes/footprint.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import type { PodUse } from './victims.ts';
 
 export interface DiskMeterParts {
-  readonly volumes: Pick<VolumeManager, 'measure'>;
+  readonly volumes: Pick<VolumeManager, 'measure'> & Partial<Pick<VolumeManager, 'footprint'>>;
   readonly recorder: Recorder;
 }
 
@@ -25,7 +27,7 @@ export function readPressure(
 
 export function measureDisks(
   services: PeerServices, { volumes, recorder }: DiskMeterParts, pods: readonly PodContext[],
-  done: (uses: readonly PodUse[], reading: PressureReading) => void,
+  done: (uses: readonly PodUse[], reading: PressureReading) => void, isThorough: boolean = false,
 ): void {
   if (pods.length === 0) return done([], noReading);
   const ids = pods.flatMap(({ containers }) => containers.filter(({ gone }) => !gone).map(({ fact }) => fact.id));
@@ -37,9 +39,14 @@ export function measureDisks(
         if (error === undefined) continue;
         recorder.event(facts.pod, 'Warning', 'FailedDiskUsage', `Unable to measure container "${name}": ${error}`);
       }
-      volumes.measure(facts.pod.metadata.uid, (bytes) => {
-        uses.push(useOf(facts, reading.diskBytes, bytes));
-        if (uses.length === pods.length) done(uses, reading);
+      const { uid } = facts.pod.metadata;
+      volumes.measure(uid, (bytes) => {
+        function add(footprint: Footprint): void {
+          uses.push({ ...useOf(facts, reading.diskBytes, bytes), footprint });
+          if (uses.length === pods.length) done(uses, reading);
+        }
+        if (volumes.footprint === undefined) add(noFootprint);
+        else volumes.footprint(uid, isThorough, add);
       });
     }
   });

@@ -6,6 +6,7 @@ import { requestOf } from '../../../cluster/objects/requests.ts';
 import type { Container, Pod } from '../../../cluster/objects/types.ts';
 import { containersOf, initContainersOf, sidecarsOf } from '../pod/context.ts';
 import type { Verdict } from '../pod/context.ts';
+import type { Footprint } from '../pod/volumes/footprint.ts';
 import { isCritical } from './conditions.ts';
 import type { Shortage } from './conditions.ts';
 
@@ -14,6 +15,9 @@ export interface PodUse {
   readonly pod: Pod;
   readonly containers: Readonly<Record<string, number>>;
   readonly volumes: Readonly<Record<string, number>>;
+  /** What belongs to neither. */
+  readonly other?: number;
+  readonly footprint?: Footprint;
 }
 
 export interface Victim {
@@ -22,19 +26,34 @@ export interface Victim {
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-const totalOf = ({ containers, volumes }: PodUse): number => sum(Object.values(containers)) + sum(Object.values(volumes));
+const totalOf = ({ containers, volumes, other = 0 }: PodUse): number => sum([...Object.values(containers), ...Object.values(volumes), other]);
+
+/** An emptyDir in memory takes no disk. */
+export const emptyDirBytes = ({ pod, volumes }: PodUse): number =>
+  sum((pod.spec.volumes ?? []).map(({ name, emptyDir }) => emptyDir?.medium === 'Memory' ? 0 : volumes[name] ?? 0));
+
+/** What counts against the pod's ephemeral-storage limit. */
+export const ephemeralBytes = (use: PodUse): number =>
+  sum(Object.values(use.containers)) + emptyDirBytes(use) + (use.footprint?.fileBytes ?? 0);
+
 const kibibytes = (bytes: number): string => `${Math.floor(bytes / 1024)}Ki`;
 
-/** Kubernetes' order: pods that use more than they request, then lower priority, then the larger excess. */
+/**
+ * `uses` are in what the node is short of. Kubernetes' order: pods that use more than they request, then lower
+ * priority, then the larger excess.
+ */
 export function victimOf({ pressure, resource, available, threshold }: Shortage, uses: readonly PodUse[]): Victim | null {
-  const [first] = uses
+  const usedMin = { 'ephemeral-storage': pressureLimits.reclaimableBytesMin, inodes: pressureLimits.reclaimableInodesMin, memory: 1, pids: 1 };
+  const ranked = uses
     .filter((use) => !isCritical(use.pod))
-    .filter((use) => pressure !== 'DiskPressure' || totalOf(use) >= pressureLimits.reclaimableBytesMin)
+    .filter((use) => totalOf(use) >= usedMin[resource])
     .map((use) => ({ pod: use.pod, used: totalOf(use), excess: totalOf(use) - requested(use.pod, resource) }))
     .sort((a, b) => Number(b.excess > 0) - Number(a.excess > 0)
       || (a.pod.spec.priority ?? 0) - (b.pod.spec.priority ?? 0)
       || b.excess - a.excess
       || (a.pod.metadata.uid < b.pod.metadata.uid ? -1 : 1));
+  // A node without memory or process IDs stops working, so there any relief is worth a pod.
+  const [first] = pressure === 'DiskPressure' ? needed(ranked, threshold - available) : ranked;
   if (first === undefined) return null;
   const { pod, used, excess } = first;
   const inBytes = resource === 'memory' || resource === 'ephemeral-storage';
@@ -43,6 +62,23 @@ export function victimOf({ pressure, resource, available, threshold }: Shortage,
     + `Threshold quantity: ${show(threshold)}, available: ${show(available)}.`
     + (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
   return { pod, verdict: { reason: 'Evicted', message, disruption: true } };
+}
+
+/** The first pods that together free `missing`, less those whose eviction the others make needless. None if all can't. */
+function needed<Ranked extends { readonly used: number }>(ranked: readonly Ranked[], missing: number): Ranked[] {
+  const chosen: Ranked[] = [];
+  let surplus = -missing;
+  for (const each of ranked) {
+    if (surplus >= 0) break;
+    chosen.push(each);
+    surplus += each.used;
+  }
+  if (surplus < 0) return [];
+  return chosen.toReversed().filter(({ used }) => {
+    if (used > surplus) return true;
+    surplus -= used;
+    return false;
+  }).reverse();
 }
 
 function requested(pod: Pod, resource: Shortage['resource']): number {
@@ -79,6 +115,6 @@ function brokenLimit(use: PodUse): string | null {
   }
   const together = sum([...sidecarsOf(pod), ...pod.spec.containers].map(limitBytes));
   const podLimit = Math.max(together, ...initContainersOf(pod).map(limitBytes));
-  if (!exceeds(totalOf(use), podLimit)) return null;
+  if (!exceeds(ephemeralBytes(use), podLimit)) return null;
   return `Pod ephemeral local storage usage exceeds the total limit of containers ${kibibytes(podLimit)}.`;
 }

@@ -1,6 +1,7 @@
 // /stats/summary, in the shape of the kubelet's Summary API. What isn't known is undefined, and so left out of the JSON.
 
 import { rfc3339 } from '../../../cluster/objects/time.ts';
+import { ephemeralBytes } from '../pressure/victims.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
 import type { NodeUsage, PodUsage, UsageCounters, UsageDetails } from '../../../cluster/usage.ts';
 import type { PodStats, Snapshot } from './snapshot.ts';
@@ -39,7 +40,7 @@ function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined):
     ...cpuAndMemory(time, stats, rates && sum(rates.containers.map(({ cpuNano }) => cpuNano))),
     network: interfaces.length === 0 ? undefined : { time, ...interfaces.find(({ name }) => name === 'eth0'), interfaces },
     volume: disk && Object.entries(disk.volumes).map(([name, usedBytes]) => ({ time, name, usedBytes })),
-    'ephemeral-storage': disk && { time, usedBytes: sum([disk.containers, disk.volumes].flatMap(Object.values)) },
+    'ephemeral-storage': disk && { time, usedBytes: ephemeralBytes(disk) },
   };
 }
 

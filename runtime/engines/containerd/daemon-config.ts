@@ -5,6 +5,8 @@ import type { CriClient } from './client.ts';
 export type CgroupDriver = 'systemd' | 'cgroupfs';
 
 export interface DaemonConfig {
+  /** Where CRI keeps its containers' files, such as an image's VOLUMEs. */
+  readonly rootDir?: string | undefined;
   readonly cniConfDir: string;
   readonly cniBinDirs: readonly string[];
   readonly needsLoopbackPlugin: boolean;
@@ -15,6 +17,7 @@ export interface DaemonConfig {
 }
 
 interface ReportedConfig {
+  readonly rootDir?: string;
   /** containerd 2.1 replaced `binDir` with `binDirs`. */
   readonly cni?: { confDir?: string; binDir?: string; binDirs?: string[] | null; useInternalLoopback?: boolean };
   readonly containerd?: {
@@ -27,12 +30,13 @@ interface ReportedCni { readonly Networks?: { Config: { Name: string } }[] | nul
 
 export async function readDaemonConfig(cri: CriClient): Promise<DaemonConfig> {
   const { info } = await cri.call('Status', { verbose: true });
-  const { cni = {}, containerd = {} } = JSON.parse(info['config'] ?? '{}') as ReportedConfig;
+  const { rootDir, cni = {}, containerd = {} } = JSON.parse(info['config'] ?? '{}') as ReportedConfig;
   const { Networks: networks } = JSON.parse(info['cniconfig'] ?? '{}') as ReportedCni;
   const cgroupDrivers = new Map<string, CgroupDriver>(Object.entries(containerd.runtimes ?? {})
     .map(([handler, { options }]) => [handler, options?.SystemdCgroup === true ? 'systemd' : 'cgroupfs']));
   cgroupDrivers.set('', cgroupDrivers.get(containerd.defaultRuntimeName ?? '') ?? 'cgroupfs');
   return {
+    rootDir,
     cniConfDir: cni.confDir || '/etc/cni/net.d',
     cniBinDirs: cni.binDirs?.length ? cni.binDirs : [cni.binDir || '/opt/cni/bin'],
     needsLoopbackPlugin: cni.useInternalLoopback !== true,

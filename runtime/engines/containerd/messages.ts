@@ -76,7 +76,7 @@ const container = {
   resources: [16, { linux: [1, resources] }],
 } as const;
 
-const filesystem = { mount: [2, { path: [1, 'string'] }], usedBytes: [3, optionalNumber] } as const;
+const filesystem = { mount: [2, { path: [1, 'string'] }], usedBytes: [3, optionalNumber], inodesUsed: [4, optionalNumber] } as const;
 
 const stats = {
   container: [1, { ...id, labels: [3, 'map'] }],

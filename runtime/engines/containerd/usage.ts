@@ -1,12 +1,14 @@
 // Reads the CPU, memory, network and disk use of one peer's containers.
 
+import { dirname, join } from 'node:path';
 import type { RuntimeUsage, UsageDetails } from '../../../cluster/usage.ts';
 import { interfacesOf } from '../../host/counters.ts';
 import { machineUsage } from '../../host/machine.ts';
 import type { RuntimeStorage } from '../../host/pressure.ts';
-import { logBytes } from '../shared/runtime-storage.ts';
+import { sharesOf, storageOf } from '../shared/runtime-storage.ts';
 import { cgroupDetails } from './cgroups.ts';
 import type { CriClient } from './client.ts';
+import { readDaemonConfig } from './daemon-config.ts';
 import { label } from './labels.ts';
 import { sandboxReady } from './messages.ts';
 import type { Stats } from './messages.ts';
@@ -47,12 +49,18 @@ async function detailsOf(
 }
 
 export function containerdStorage(cri: CriClient): RuntimeStorage {
-  return {
+  let rootDir: string | undefined;
+  const containerRoot = async (): Promise<string | null> => (rootDir ??= (await readDaemonConfig(cri)).rootDir) ?? null;
+  return storageOf({
     root: async () => (await cri.call('ImageFsInfo', {})).filesystems[0]?.mount?.path ?? null,
-    async usedBytes(id) {
+    containerRoot,
+    async shares(id, unit) {
       const { container } = await cri.call('ContainerStatus', { id });
-      const { stats } = await cri.call('ListContainerStats', { filter: { id } });
-      return (stats[0]?.writableLayer?.usedBytes?.value ?? 0) + (container ? await logBytes(container.logPath) : 0);
+      const layer = (await cri.call('ListContainerStats', { filter: { id } })).stats[0]?.writableLayer;
+      const root = await containerRoot();
+      // The first holds the log and the termination message.
+      const paths = [...container?.logPath ? [dirname(container.logPath)] : [], ...root === null ? [] : [join(root, 'containers', id, 'volumes')]];
+      return [{ path: null, amount: (unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0 }, ...await sharesOf(paths, unit)];
     },
-  };
+  });
 }

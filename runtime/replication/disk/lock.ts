@@ -44,8 +44,8 @@ const inUse = (directory: string, pid: number): Error => new Error(
 /** Creates the lock with its content in one step: nobody ever reads half an owner. */
 async function create(path: string, own: Owner): Promise<boolean> {
   const temporary = `${path}.${own.token}`;
-  await writeFile(temporary, JSON.stringify(own), { mode: 0o600 });
   try {
+    await writeFile(temporary, JSON.stringify(own), { mode: 0o600 });
     await link(temporary, path);
     return true;
   } catch (error) {

@@ -10,9 +10,11 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { limits } from '../../../cluster/limits.ts';
+import { isDiskFull } from '../../host/room.ts';
 import { closeFile, openFile, readAll, syncDirectory, syncFile, writeAll } from './files.ts';
 import { frameAfter, frameAt, frameEnd } from './records.ts';
 import type { Frame } from './records.ts';
+import { isTight, retire, takeReserve } from './reserve.ts';
 
 /** The header has a page of its own, so that no later write can tear it. */
 export const segmentHeaderBytes = 4096;
@@ -52,15 +54,21 @@ export async function createSegment(folder: string, sequence: number, bytes: num
   const path = segmentPath(folder, sequence);
   const spare = (await readdir(folder)).filter(isSpare).sort()[0];
   if (spare !== undefined) await rename(join(folder, spare), temporary);
-  const fd = await openFile(temporary, spare === undefined ? 'w+' : 'r+');
   const mark = randomInt(1, 0x1_0000_0000);
-  try {
-    if (spare === undefined) await fillZeros(fd, segmentHeaderBytes, bytes);
-    await writeAll(fd, encodeHeader(sequence, mark), 0);
-    await syncFile(fd);
-  } finally {
-    await closeFile(fd);
+  async function prepare(isNew: boolean): Promise<void> {
+    const fd = await openFile(temporary, isNew ? 'w+' : 'r+');
+    try {
+      if (isNew) await fillZeros(fd, segmentHeaderBytes, bytes);
+      await writeAll(fd, encodeHeader(sequence, mark), 0);
+      await syncFile(fd);
+    } finally {
+      await closeFile(fd);
+    }
   }
+  await prepare(spare === undefined).catch(async (error: unknown) => {
+    if (!isDiskFull(error) || bytes !== limits.segmentBytes || !await takeReserve(folder, temporary)) throw error;
+    await prepare(false);
+  });
   await rename(temporary, path);
   await syncDirectory(folder);
   return { sequence, path, mark, bytes, lastIndex: 0 };
@@ -82,10 +90,11 @@ export async function writeDurably(fd: number, data: Uint8Array, offset: number)
 /** Removes a segment, or keeps its file as a spare. The caller removes from the front, one after another. */
 export async function removeSegment(folder: string, segment: Segment): Promise<void> {
   const spares = (await readdir(folder)).filter(isSpare);
-  if (segment.bytes === limits.segmentBytes && spares.length < limits.segmentsSpareMax) {
+  // On a tight disk, the next snapshot may need the file more.
+  if (segment.bytes === limits.segmentBytes && spares.length < limits.segmentsSpareMax && !await isTight(folder)) {
     await rename(segment.path, join(folder, `${sparePrefix}${segment.sequence}`));
   } else {
-    await rm(segment.path);
+    await retire(folder, segment.path);
   }
 }
 

@@ -9,11 +9,13 @@
 // old, has both as they are.
 
 import { readdir, rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { index, peerId, term } from '../../../cluster/ids.ts';
 import type { LogMember, SnapshotMeta } from '../../../cluster/protocol/log.ts';
+import { withRoomAsync } from '../../host/room.ts';
 import { closeFile, openFile, readAll, syncDirectory, syncFile, writeAll } from './files.ts';
+import { isTight, retire, takeReserve } from './reserve.ts';
 import type { Seal } from './seal.ts';
 import { DiskDamage } from './segments.ts';
 
@@ -38,17 +40,19 @@ export async function writeSnapshot(
   folder: string, meta: SnapshotMeta, chunks: Iterable<Uint8Array>, seal: Seal,
 ): Promise<string> {
   const temporary = `${snapshotPath(folder, meta.index)}.tmp`;
-  const fd = await openFile(temporary, 'w');
+  // The header says where the snapshot ends, so a longer file will do.
+  const fd = await openFile(temporary, await isTight(folder) && await takeReserve(folder, temporary) ? 'r+' : 'w');
+  const write = (data: Uint8Array, offset: number): Promise<void> => withRoomAsync(dirname(folder), () => writeAll(fd, data, offset));
   try {
     const metaBytes = seal.seal(Buffer.from(JSON.stringify(meta)), piecePlace(meta.index, 0, false));
-    await writeAll(fd, metaBytes, headerBytes);
+    await write(metaBytes, headerBytes);
     let check = 0, length = 0;
     for (const piece of sealedPieces(meta.index, chunks, seal)) {
       check = crc32(piece, check);
-      await writeAll(fd, piece, headerBytes + metaBytes.length + length);
+      await write(piece, headerBytes + metaBytes.length + length);
       length += piece.length;
     }
-    await writeAll(fd, encodeHeader(metaBytes, length, check), 0);
+    await write(encodeHeader(metaBytes, length, check), 0);
     await syncFile(fd);
   } finally {
     await closeFile(fd);
@@ -95,7 +99,7 @@ export async function publishSnapshot(folder: string, temporary: string, meta: S
   await rename(temporary, snapshotPath(folder, meta.index));
   await syncDirectory(folder);
   for (const at of await snapshotIndexes(folder)) {
-    if (at < meta.index) await rm(snapshotPath(folder, at));
+    if (at < meta.index) await retire(folder, snapshotPath(folder, at));
   }
 }
 

@@ -9,6 +9,8 @@ import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
 import { planMountPoints, planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
+import { filesInMemoryBytes, measureFootprint } from './footprint.ts';
+import type { Footprint } from './footprint.ts';
 import { createPodVolumes } from './pod-volumes.ts';
 import type { PodVolumes, PullImage } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
@@ -26,6 +28,10 @@ export interface VolumeManager {
   sweep(keep: (uid: string) => boolean): void;
   /** The space that the pod's emptyDir volumes use, by name. */
   measure(uid: string, done: (bytes: Readonly<Record<string, number>>) => void): void;
+  /** The rest of what the pod has in the peer's directory. */
+  footprint(uid: string, isThorough: boolean, done: (footprint: Footprint) => void): void;
+  /** The size of the pod's Secrets, tokens and other generated files in memory. */
+  memoryBytes(uid: string): number;
   changes(concerns: Concerns): void;
   stop(): void;
 }
@@ -105,6 +111,8 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
       if (pod === undefined) done({});
       else measureEmptyDirs(services, recorder, pod, done);
     },
+    footprint: (uid, isThorough, done) => measureFootprint(services, uid, active.get(uid)?.prepared() ?? [], isThorough, done),
+    memoryBytes: (uid) => filesInMemoryBytes(active.get(uid)?.prepared() ?? []),
     changes({ pods, references, tokenKeys }) {
       for (const { object } of pods.get(services.self.name) ?? []) {
         const pod = object as Pod;

@@ -7,8 +7,8 @@ import { controllerOf, resources } from '../../../objects/objects.ts';
 import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/storage.ts';
 import type { Node } from '../../../objects/types.ts';
+import { levelOf } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
-import { contentsOf } from '../../../state/state.ts';
 import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
@@ -54,7 +54,7 @@ function planPersistentVolume(volume: PersistentVolume, context: VolumeContext):
   if (spec.local !== undefined) return planOnHost({ path: spec.local.path, type: 'Directory' }, true);
   const local = localVolumeOf(volume);
   if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
-  const mustExist = !isUnused(volume, context.pod, contentsOf(context.state).level);
+  const mustExist = !isUnused(volume, context.pod, levelOf(context.state));
   return { source: { kind: 'local', handle: local.handle, mustExist }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
 }
 
