@@ -16,6 +16,7 @@ test('the new CA waits for a member that lags', () => {
   const scene = createScene(calmPlan(1, 3, { formed: true }), { nodes }), { world } = scene;
   scene.form();
   const trustAt = (peer: number) => trustIn(world.machine(peer).life.peer.state());
+  scene.until('the CA is stored', () => [1, 2, 3].every((peer) => trustAt(peer) !== null), 5_000);
   const old = trustAt(1).authority.cert;
   scene.strike({ kind: 'clog', links: [[1, 3]], forMs: 1_000 });
   let status = 0;
