@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { Peer } from '../../actors/peer.ts';
 import { keyRingOf } from '../../cluster/api/access/keys.ts';
-import { joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
+import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
 import type { Trust } from '../../cluster/api/certificates/trust.ts';
 import { adminCertificate, keepTrust, servingCertificate } from './authority.ts';
 import { makeDefinitionsAhead } from '../api/descriptions.ts';
@@ -47,7 +47,9 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
   let listening = false, issuedAtMs = -Infinity, work = Promise.resolve();
   let credentials: { readonly ca: string; readonly admin: KeyPair } | null = null, savedContexts = '';
 
-  const trustChanged = changeDetector(), accessChanged = changeDetector();
+  let served: KeyPair | null = null;
+
+  const trustChanged = changeDetector(), accessChanged = changeDetector(), upcomingChanged = changeDetector();
 
   function observe(caughtUp: boolean): void {
     const state = peer.state();
@@ -58,6 +60,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
       clients.revoke(revocationsOf(trust, [peer.id, ...members.map(({ id }) => id)], [...ring?.publicKeys.keys() ?? []]));
     }
     if (trustChanged(trust.authority.cert, trust.previous.length, trust.crossSigned.length)) reissue();
+    if (upcomingChanged(trust.upcoming) && served !== null) clients.renew(joinPem(clientAuthorities(trust)), served);
   }
 
   function reissue(): void {
@@ -75,10 +78,11 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     const leaf = await servingCertificate(authority, settings);
     const chain = { key: leaf.key, cert: joinPem([leaf.cert, ...crossSigned]) };
     // The listeners come first: a full disk must not keep the old CA in force.
-    clients.renew(ca, chain);
+    const listener = { ca: joinPem(clientAuthorities(current)), serving: chain };
+    clients.renew(listener.ca, served = chain);
     for (const host of listening ? [] : settings.apiHosts) {
-      await clients.listen({ host, port: settings.apiPort, ca, serving: chain });
-      if (kubeletPort) await clients.listen({ host, port: kubeletPort, ca, serving: chain, kubeletOf: settings.name });
+      await clients.listen({ host, port: settings.apiPort, ...listener });
+      if (kubeletPort) await clients.listen({ host, port: kubeletPort, ...listener, kubeletOf: settings.name });
     }
     keepTrust(dir, current);
     credentials = { ca, admin: await adminCertificate(authority, peer.id) };
