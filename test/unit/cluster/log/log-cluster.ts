@@ -49,6 +49,8 @@ export interface TestPeer {
 export interface Envelope { readonly from: PeerId; readonly to: PeerId; readonly message: LogMessage }
 
 export interface Cluster {
+  /** Asked at each start of a peer. */
+  electionTimeoutMs?: () => number;
   readonly peers: Map<PeerId, TestPeer>;
   nowMs: number;
   bag: Envelope[];
@@ -122,7 +124,7 @@ function boot(cluster: Cluster, peer: TestPeer, recovery: LogRecovery): void {
   peer.applied = recovery.snapshot.index;
   peer.digest = recovery.snapshot.index === 0 ? 0 : decodeDigest(peer.storedData).digest;
   const random = createRandom(hash32(cluster.seed, hashText(peer.id), peer.runs));
-  peer.log = createLog({ self: peer.id, bounds: cluster.bounds }, recovery, random);
+  peer.log = createLog({ self: peer.id, bounds: cluster.bounds, electionTimeoutMs: cluster.electionTimeoutMs?.() }, recovery, random);
   feed(cluster, peer, { type: 'start' });
 }
 

@@ -35,6 +35,7 @@ const bounds = { appendBytesMax: 120, logEntriesKept: 4, snapshotChunkBytes: 16 
 function begin(seed: number): Run {
   const random = createRandom(seed);
   const cluster = createCluster(seed, bounds);
+  cluster.electionTimeoutMs = () => random.between(600, 2400);
   const rate = (): number => random.between(90, 110);
   const count = random.between(1, 5);
   if (random.chance(1, 4)) {
@@ -56,7 +57,7 @@ const running = (run: Run): TestPeer[] => [...run.cluster.peers.values()].filter
 
 const kinds = [
   'deliver', 'sync', 'advance', 'propose', 'read', 'learn', 'members', 'save', 'garbage', 'transfer',
-  'crash', 'cut', 'restart', 'mend', 'flow', 'silence',
+  'crash', 'cut', 'restart', 'mend', 'flow', 'silence', 'disconnect',
 ] as const;
 type Kind = (typeof kinds)[number];
 
@@ -67,7 +68,7 @@ function drawWeights(random: Random): Record<Kind, number> {
     deliver: random.between(200, 600), sync: random.between(60, 300), advance: random.between(60, 200),
     propose: random.between(20, 80), read: random.between(5, 40), learn: rare(40), members: rare(30),
     save: rare(20), garbage: rare(10), transfer: rare(8), crash: rare(24), cut: rare(24), flow: rare(160),
-    silence: rare(12), restart: random.between(5, 30), mend: random.between(5, 30),
+    silence: rare(12), disconnect: rare(24), restart: random.between(5, 30), mend: random.between(5, 30),
   };
 }
 
@@ -120,6 +121,11 @@ function happen(run: Run): void {
     case 'flow':
       settle(cluster);
       return advance(cluster, random.between(1, 60));
+    case 'disconnect': {
+      const other = pick(random, [...cluster.peers.keys()]);
+      if (peer !== null && other !== null) feed(cluster, peer, { type: 'disconnected', peer: other });
+      return;
+    }
     case 'silence': return silence(run);
     default: return unreachable(kind);
   }
@@ -127,7 +133,7 @@ function happen(run: Run): void {
 
 /** Nothing arrives for as long as a follower waits, then everything at once. */
 function silence({ cluster, random }: Run): void {
-  for (let ms = random.between(700, 1800); ms > 0; ms -= 100) advance(cluster, 100);
+  for (let ms = random.between(700, 2600); ms > 0; ms -= 100) advance(cluster, 100);
   if (random.chance(1, 2)) settle(cluster);
 }
 
