@@ -6,9 +6,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { conditionOf } from '../../cluster/objects/conditions.ts';
-import type { Node } from '../../cluster/objects/types.ts';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
@@ -16,7 +13,7 @@ import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
 import { openLocalClient } from '../client/requests.ts';
-import { examine } from './doctor.ts';
+import { examine } from '../admin/doctor/examine.ts';
 import { awaitRedundancy } from './redundancy.ts';
 import { shutdownGrace } from './host-shutdown.ts';
 import { runningPeer } from '../admin/pid.ts';
@@ -24,17 +21,14 @@ import { writeServiceFiles } from '../admin/service-files.ts';
 import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
 import { merged, prepareJoin } from './start.ts';
 import type { StartFlags } from './start.ts';
-import { installedDirectory, journalSince, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
+import { installedDirectory, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
+import { startService } from '../admin/service-control.ts';
 
 export interface InstallFlags extends StartFlags {
   readonly token?: string;
   readonly tokenFile?: string;
   readonly skipChecks?: boolean;
 }
-
-/** Enough for a slow machine to copy a large state. */
-const readyTimeoutMs = 300_000;
-const readyPollMs = 1_000;
 
 /** `config` is the new text of the service's configuration file. */
 export async function install(member: string | undefined, given: InstallFlags, config: string): Promise<void> {
@@ -58,7 +52,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
   } else if (readSettings(dir) === null) writeSettings(dir, settings);
   writeServiceFiles({ config, environment, unit });
   console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
-  await startService(dir, settings.name);
+  await startService(dir, settings.name, console.error);
   console.log(`${settings.name} is Ready, and starts at boot.`);
   console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
@@ -97,31 +91,4 @@ async function preflight(dir: string, settings: Settings, member: string | undef
   const problems = (await examine(dir, settings, member)).filter(({ status }) => status !== 'ok');
   if (problems.length > 0) console.log(formatFindings(problems));
   if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
-}
-
-async function startService(dir: string, name: string): Promise<void> {
-  const startedMs = Date.now();
-  await systemctl('enable', '--no-reload', serviceName);
-  await systemctl('daemon-reload');
-  await systemctl('restart', serviceName);
-  const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
-  while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
-    if (await isReady(dir, name)) return;
-    await sleep(readyPollMs);
-  }
-  console.error(await journalSince(startedMs));
-  if (timeout.aborted) throw new Error(`the service runs, but ${name} is not Ready yet; see \`journalctl -u shoal\``);
-  // A refused newcomer would fail again at every restart.
-  if (readSettings(dir)?.membership !== 'member') await systemctl('disable', '--now', serviceName);
-  throw new Error('the peer exited; fix the cause above and run `shoal install` again');
-}
-
-async function isReady(dir: string, name: string): Promise<boolean> {
-  try {
-    const { body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
-    // A warning means that the answer comes from stored state, without a quorum.
-    return warning === '' && conditionOf((JSON.parse(body) as Node).status?.conditions, 'Ready')?.status === 'True';
-  } catch {
-    return false;
-  }
 }

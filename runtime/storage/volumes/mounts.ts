@@ -32,8 +32,8 @@ export async function unmountWithin(directory: string): Promise<void> {
     const [outermost = '', ...rest] = mounts;
     // Otherwise the unmounts would propagate to the directory that this one is bound from.
     if (rest.some((path) => isWithin(path, outermost))) await mount('--make-rprivate', outermost);
-    // A lazy unmount doesn't wait for an unreachable NFS server.
-    await run('umount', ['-l', outermost]);
+    // A lazy unmount doesn't wait for an unreachable NFS server, but resolving its path would.
+    await run('umount', ['-l', '-c', outermost]);
     mounts = await mountsWithin(directory);
   }
 }

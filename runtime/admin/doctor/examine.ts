@@ -1,0 +1,69 @@
+// Runs the checks that `shoal doctor` and `shoal install` share.
+
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { limits } from '../../../cluster/limits.ts';
+import { checkDirectory } from './directory.ts';
+import { checkDisk } from './disk.ts';
+import { checkEngine } from './engine.ts';
+import { findingsOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+import { checkFirewall } from './firewall.ts';
+import { localHost } from './host.ts';
+import { checkPathMtu, podRangeOf } from './pod-network.ts';
+import { checkCgroups, checkClock, checkModules, checkTools } from './system.ts';
+import { hostOf } from '../../replication/libp2p/addresses.ts';
+import { isLinuxRoot } from '../../host/command.ts';
+import { readSettings } from '../../peer/settings.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { mustBeFree } from '../../host/free-port.ts';
+import { runningPeer } from '../pid.ts';
+
+export async function examine(dir: string, settings: Settings, member: string | undefined): Promise<Finding[]> {
+  const tcpPorts = [portOf(settings.listen), settings.apiPort];
+  const podRange = await podRangeOf(dir, settings, member !== undefined);
+  const network = isLinuxRoot() ? [
+    checkTools(localHost), checkModules(localHost),
+    checkFirewall(localHost, { tcpPorts, podRange }),
+    member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
+  ] : [
+    findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo'),
+  ];
+  const findings = await Promise.all([
+    checkEngine(dir, settings), checkCgroups(localHost), ...network, checkPorts(dir, settings),
+    member === undefined ? [] : checkMember(member), checkClock(localHost),
+  ]);
+  // The disk check blocks the event loop, so on a slow disk it would make the others time out.
+  return [...findings.flat(), checkDirectory(dir, settings), checkDisk(dir)];
+}
+
+async function checkPorts(dir: string, { listen, apiHosts, apiPort }: Settings): Promise<Finding[]> {
+  const { ok, fail } = findingsOf('ports');
+  const running = runningPeer(dir) === null ? null : readSettings(dir);
+  const ownPorts = running === null ? [] : [portOf(running.listen), running.apiPort];
+  async function check(address: string, what: string, flag: string): Promise<Finding> {
+    if (ownPorts.includes(portOf(address))) return ok(`${address} is used by this peer`);
+    return mustBeFree(address, what, flag).then(() => ok(`${address} is free`), ({ message }: Error) =>
+      fail(message, `see what uses the port: ss -ltnp sport = ${portOf(address)}`));
+  }
+
+  const findings = [await check(listen, 'other peers', '--listen')];
+  for (const host of apiHosts) findings.push(await check(`${host}:${apiPort}`, 'the API', '--api-port or --api-host'));
+  return findings;
+}
+
+async function checkMember(address: string): Promise<Finding> {
+  const { ok, fail } = findingsOf('member');
+  const socket = connect(portOf(address), hostOf(address)), signal = AbortSignal.timeout(limits.dialTimeoutMs);
+  try {
+    await once(socket, 'connect', { signal });
+    return ok(`${address} accepts connections`);
+  } catch (error) {
+    return fail(`${address} is unreachable (${signal.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code})`,
+      'check that its peer is running, and run `shoal doctor` there to check its firewall');
+  } finally {
+    socket.destroy();
+  }
+}
+
+const portOf = (address: string): number => Number(address.split(':').at(-1));

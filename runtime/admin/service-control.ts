@@ -1,0 +1,70 @@
+// Starts and stops the installed service, and takes its peer out of the cluster.
+
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { conditionOf } from '../../cluster/objects/conditions.ts';
+import type { Node } from '../../cluster/objects/types.ts';
+import { openLocalClient } from '../client/requests.ts';
+import { readSettings } from '../peer/settings.ts';
+import { serviceName } from './service-unit.ts';
+import { journalSince, servicePid, systemctl } from './systemd.ts';
+
+/** Enough for a slow machine to copy a large state. */
+const readyTimeoutMs = 300_000;
+const readyPollMs = 1_000;
+
+/** Enough for another member to catch up and take over this one's vote. */
+const leaveTimeoutMs = 120_000;
+const leavePollMs = 200;
+
+export async function startService(dir: string, name: string, report: (journal: string) => void): Promise<void> {
+  const startedMs = Date.now();
+  await systemctl('enable', '--no-reload', serviceName);
+  await systemctl('daemon-reload');
+  await systemctl('restart', serviceName);
+  const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
+  while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
+    if (await isReady(dir, name)) return;
+    await sleep(readyPollMs);
+  }
+  report(await journalSince(startedMs));
+  if (timeout.aborted) throw new Error(`the service runs, but ${name} is not Ready yet; see \`journalctl -u shoal\``);
+  // A refused newcomer would fail again at every restart.
+  if (readSettings(dir)?.membership !== 'member') await systemctl('disable', '--now', serviceName);
+  throw new Error('the peer exited; fix the cause above and run `shoal install` again');
+}
+
+async function isReady(dir: string, name: string): Promise<boolean> {
+  try {
+    const { body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
+    // A warning means that the answer comes from stored state, without a quorum.
+    return warning === '' && conditionOf((JSON.parse(body) as Node).status?.conditions, 'Ready')?.status === 'True';
+  } catch {
+    return false;
+  }
+}
+
+/** The API only accepts the request. Stopping a voter before its removal commits could cost the quorum. */
+export async function leaveCluster(dir: string, report: (line: string) => void): Promise<void> {
+  report((await askPeer<{ message: string }>(dir, 'POST', 'leave', {})).message);
+  const timeout = AbortSignal.timeout(leaveTimeoutMs);
+  while (readSettings(dir)?.membership !== 'left') {
+    if (timeout.aborted) throw new Error('the peer has not left its cluster yet; check `shoal status` and try again');
+    await sleep(leavePollMs);
+  }
+}
+
+export async function askPeer<T>(dir: string, method: string, route: string, body?: unknown): Promise<T> {
+  try {
+    return await openLocalClient(dir).json<T>(method, `/shoal/v1/${route}`, body);
+  } catch (error) {
+    throw new Error(`the peer can't leave its cluster: ${(error as Error).message}; `
+      + 'to uninstall anyway, run `systemctl stop shoal` first', { cause: error });
+  }
+}
+
+export async function stopService(): Promise<void> {
+  await systemctl('disable', '--now', serviceName);
+  // Otherwise systemd lists a failed unit even after its file is gone. It rejects this for a unit that it has unloaded.
+  await systemctl('reset-failed', serviceName).catch(() => undefined);
+}

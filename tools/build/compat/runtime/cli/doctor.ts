@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export { examine } from '../../../../../runtime/admin/doctor/examine.ts';
