@@ -10,10 +10,14 @@ export interface EngineFeatures {
 
 interface Info { readonly SecurityOptions?: readonly string[] | null; readonly MemoryLimit?: boolean }
 
-const known = new WeakMap<Dockerode, EngineFeatures>();
+const known = new WeakMap<Dockerode, Promise<EngineFeatures>>();
 
-export async function featuresOf(docker: Dockerode): Promise<EngineFeatures> {
-  const features = known.get(docker) ?? parse(await docker.info() as Info);
+/** Containers that start together share one question. A failure is not kept. */
+export function featuresOf(docker: Dockerode): Promise<EngineFeatures> {
+  const features = known.get(docker) ?? docker.info().then(parse, (error: unknown) => {
+    forgetFeatures(docker);
+    throw error;
+  });
   known.set(docker, features);
   return features;
 }
