@@ -136,6 +136,11 @@ export function quorumOf(log: Log, own: number, value: (peer: Progress) => numbe
   return reachedByQuorum(values);
 }
 
+/** It answers, whether or not it stores anything. One that waits for a snapshot has nothing to store. */
+export function isHeard({ nowMs }: Log, { round, heardMs }: Progress): boolean {
+  return round > 0 && nowMs - heardMs <= limits.electionTimeoutMsMin;
+}
+
 export function isLive(log: Log, peer: Progress): boolean {
   return peer.round > 0 && isResponsive(log, peer);
 }

@@ -14,7 +14,7 @@ import type { Log } from './log.ts';
 import { createConfig } from './members.ts';
 import { Entries } from './entries.ts';
 import { commitTo } from './record.ts';
-import { isLive, noteAnswer, resume } from './replicate.ts';
+import { isHeard, noteAnswer, resume } from './replicate.ts';
 import type { Progress } from './replicate.ts';
 import { becomeFollower, hear } from './role.ts';
 import type { LogMessage, SnapshotMeta } from '../protocol/log.ts';
@@ -45,7 +45,7 @@ type SnapshotReply = Extract<LogMessage, { readonly type: 'snapshot-reply' }>;
 // ── sending ──────────────────────────────────────────────────────────────────────────────────────────────
 
 export function askForSnapshot(log: Log, peer: Progress): void {
-  if (!isLive(log, peer)) return;
+  if (!isHeard(log, peer)) return;
   peer.state = 'snapshot';
   peer.transfer = {
     meta: null, data: new Uint8Array(0), acknowledged: 0, sent: 0, reported: 0, movedMs: log.nowMs,
@@ -117,7 +117,7 @@ export function onSnapshotRetry(log: Log): void {
   for (const peer of log.leading.peers) {
     const { transfer } = peer;
     if (transfer === null) continue;
-    if (!isLive(log, peer)) {
+    if (!isHeard(log, peer)) {
       peer.state = 'probe';
       peer.asked = true;
       peer.transfer = null;
