@@ -70,6 +70,10 @@ export const known = [
   },
   { reason: 'an EndpointSlice whose ports change is replaced, not updated', matches: [/EndpointSlice\/.*\.metadata\.generation:/] },
   { reason: 'suspending a Job clears its startTime, which resuming resets in both', matches: [/^Job: suspend.*status\.startTime: Shoal undefined/] },
+  {
+    reason: "when admission protects one object of a deleted namespace, Kubernetes also leaves the rest of that kind",
+    matches: [/^a namespace that is deleted .*ConfigMap\/spare: Shoal undefined/],
+  },
   { reason: 'Shoal comes with a default StorageClass', matches: [/storageClassName: Shoal "local"/] },
   {
     reason: 'not supported yet',
