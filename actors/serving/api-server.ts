@@ -18,6 +18,7 @@ import { createAdmin } from './admin.ts';
 import { createActorQueries } from './dashboard/actor-queries.ts';
 import type { ActorQueries } from './dashboard/actor-queries.ts';
 import { createDashboardRoutes } from './dashboard/routes.ts';
+import { createUsageCache } from './dashboard/usage.ts';
 import { createFlows } from './flows.ts';
 import type { Flows } from './flows.ts';
 import { kubeletMetricsPage, metricsPage } from './metrics.ts';
@@ -85,7 +86,10 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const watches = createWatches(core, { ended, callouts, think: (id) => serving.think(id) });
   const figures = createRequestFigures(core);
   const actors = createActorQueries(core);
-  const dashboard = createDashboardRoutes(core, { status, actors, timeline: replication.timeline.entries });
+  const dashboard = createDashboardRoutes(core, {
+    status, actors, timeline: replication.timeline.entries, usage: createUsageCache(core, pages),
+    staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
+  });
   const admin = createAdmin(core, {
     status,
     members: membership.list,

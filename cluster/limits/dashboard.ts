@@ -8,6 +8,12 @@ export const dashboardLimits = {
   /** The newest events of one object, and the characters of each message: more than anyone reads on a page. */
   eventsMax: 100,
   eventCharsMax: 2_000,
+  /** The cause of a pod's or workload's trouble. The full text is on its page. */
+  causeCharsMax: 300,
+  /** How often a node is asked for its use while a page shows it, how long the answer is kept, and how many are asked at once. */
+  usageRefreshMs: 10_000,
+  usageKeptMs: 120_000,
+  usageQueriesMax: 16,
   /** API servers to fail over to: all voters and as many learners. */
   serversMax: 10,
 

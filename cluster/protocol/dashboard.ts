@@ -6,6 +6,8 @@ export interface Overview {
   readonly peer: string;
   readonly nowMs: number;
   readonly quorum: boolean;
+  /** Set while the peer has lost the log: how old its state is, or null if it predates the peer's start. */
+  readonly staleMs?: number | null;
   /** API servers to fail over to. */
   readonly servers: readonly string[];
   /** Null if the user may not list nodes. */
@@ -35,7 +37,22 @@ export interface NodeView {
   /** Allocatable. */
   readonly cpuMilli: number;
   readonly memoryBytes: number;
+  /** Absent in answers of releases before 0.3.0, like the other optional fields here. */
+  readonly capacity?: { readonly cpuMilli: number; readonly memoryBytes: number };
 }
+
+/** Null where nothing has been measured. */
+export interface Use {
+  readonly cpuMilli: number | null;
+  readonly memoryBytes: number | null;
+  /** For a node, the file system of its data directory. For a pod, its container layers and scratch volumes. */
+  readonly diskBytes: number | null;
+}
+
+export interface NodeUse extends Use { readonly name: string; readonly diskCapacityBytes: number | null }
+export interface PodUse extends Use { readonly namespace: string; readonly name: string }
+
+export interface UsageView { readonly nodes: readonly NodeUse[]; readonly pods: readonly PodUse[] }
 
 export interface TimelineEntry {
   readonly atMs: number;
@@ -67,6 +84,10 @@ export interface ApplicationView {
   readonly name: string;
   /** Null if the kind has no replica count, or the user may not read it. */
   readonly desired: number | null;
+  /** How a Job ended. */
+  readonly outcome?: 'Completed' | 'Failed' | null;
+  /** Why it can't create pods, or has failed; otherwise empty. */
+  readonly cause?: string;
 }
 
 export interface PodView {
@@ -78,6 +99,10 @@ export interface PodView {
   /** As kubectl prints it. */
   readonly status: string;
   readonly health: 'ready' | 'waiting' | 'failing' | 'ended';
+  /** Why it is waiting or failing; otherwise empty. */
+  readonly cause?: string;
+  /** Whether it would be replaced within seconds if its node failed. */
+  readonly isReplaceable?: boolean;
   readonly restarts: number;
   readonly created: string;
 }

@@ -31,7 +31,10 @@ step('the printed link opens the map, signed in', async (cluster) => {
   dashboard = await startDashboard(leader.kubeconfig);
   page = await openPage(await dashboard.link());
   await sees(page, '6 of 6');
-  await sees(page, 'Survives 1 more failure', '3-nodes');
+  await sees(page, 'The cluster itself survives 1 more failure');
+  await sees(page, /^Losing peer-\d would stop billing/);
+  for (const text of ['CPU used', 'Memory used']) await sees(page, text);
+  await sees(page, 'Disk used', '3-nodes');
   assert.not.match(page.url(), 'code');
   assert.is(await page.locator('.voters .node').count(), 3);
   await page.locator('.node.leader').waitFor();
@@ -60,6 +63,10 @@ step('the keyboard leads from the map to the statechart and the log of a pod', a
   await follow('web');
   await sees(page, 'Deployment in shop', 'application');
   await follow(/^web-/);
+  await sees(page, 'Running, ready');
+  await sees(page, 'web is listening');
+  await sees(page, 'Scratch disk', 'pod-status');
+  await follow('Statechart');
   await activeState('running');
   await sees(page, 'active.sandboxed.running', 'pod');
   await follow(/^container app/);
@@ -75,6 +82,7 @@ step('every view has a link', async () => {
     ['/applications/shop/Deployment/cart?tab=events', 'ScalingReplicaSet', 'events'],
     ['/applications/shop/Deployment/cart?tab=logs', 'cart is listening'],
     ['/applications?search=nothing', 'None matches the filter', 'empty'],
+    ['/nodes/peer-1', /^[\d.]+ [KM]iB$/, 'node-use'],
     ['/nodes/peer-2?tab=statechart', 'Next state', 'node'],
     ['/nodes/peer-2?tab=agents&actor=kubelet', 'service-routes', 'agents'],
     ['/controllers?actor=deployment', 'resting', 'controllers'],
@@ -95,6 +103,27 @@ step('a rehearsal shows on the map', async () => {
   await link(new RegExp(`^${billing.spec.nodeName} fails`)).click();
   await sees(page, /Down for about \d+ s/, 'rehearsal');
   await page.locator('.node.bad').getByRole('link', { name: /billing.*: Down/ }).waitFor();
+});
+
+step('what needs attention comes with its cause, and a finished Job reads as completed', async () => {
+  const apps = '/apis/apps/v1/namespaces/default/deployments', jobs = '/apis/batch/v1/namespaces/default/jobs';
+  const crashing = application('crashing', 1), homeless = application('homeless', 1);
+  crashing.spec.template.spec = podSpec('exit 3');
+  homeless.spec.template.spec.nodeSelector = { disk: 'ssd' };
+  for (const object of [crashing, homeless]) await leader.api.json('POST', apps, object);
+  const template = { spec: { ...podSpec('true'), restartPolicy: 'Never' } };
+  await leader.api.json('POST', jobs, { metadata: { name: 'migrate' }, spec: { template } });
+  await go(page, '/applications');
+  await page.getByRole('row', { name: /migrate Completed/ }).waitFor();
+  await sees(page, 'Completed', 'completed-job');
+  await go(page, '/');
+  await sees(page, /node affinity\/selector/);
+  await sees(page, 'Container app exited with code 3', 'causes');
+  await link(/default\/crashing-/).click();
+  await sees(page, /exit code 3|CrashLoopBackOff/, 'failing-pod');
+  for (const path of [`${apps}/crashing`, `${apps}/homeless`, `${jobs}/migrate?propagationPolicy=Background`]) {
+    await leader.api.json('DELETE', path);
+  }
 });
 
 step('markup in names, annotations, events, logs and files stays text', async () => {

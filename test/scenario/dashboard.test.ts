@@ -55,6 +55,19 @@ test('every peer reports the actors of any pod and of the leader, without their 
   }
 });
 
+test('use is measured on demand, and shown only to those who may read metrics', () => {
+  const { name } = scene.leader();
+  assert.equal(ask('usage').json, { nodes: [], pods: [] });
+  scene.until('all nodes report', () => ask('usage').json.nodes.length === 3, 20_000);
+  const onLeader = scene.pods().filter(({ spec }) => spec.nodeName === name).map(({ metadata }) => metadata.name);
+  assert.equal(ask(`usage?name=${name}`).json.pods.map((pod) => pod.name).sort(), onLeader.sort());
+  const [pod, other] = ask(`usage?${vault}`).json.pods;
+  assert.equal([pod.name, typeof pod.memoryBytes, other], ['vault', 'number', undefined]);
+  for (const query of ['', `name=${name}`, vault]) {
+    assert.equal(ask(`usage?${query}`, { user: 'nobody' }).json, { nodes: [], pods: [] });
+  }
+});
+
 test('a user gets only what their roles allow', () => {
   grant('lister', ['list']);
   grant('getter', ['get']);

@@ -27,6 +27,7 @@ export function nodesOf(state: State, members: readonly MemberStatus[]): NodeVie
       version: member?.version ?? '',
       cpuMilli: cpuMilli(node?.status?.allocatable),
       memoryBytes: memoryBytes(node?.status?.allocatable),
+      capacity: { cpuMilli: cpuMilli(node?.status?.capacity), memoryBytes: memoryBytes(node?.status?.capacity) },
     };
   });
 }

@@ -4,11 +4,11 @@
 import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { forbid } from '../../../cluster/api/access/forbid.ts';
 import { parseQuery } from '../../../cluster/api/model/query.ts';
-import { objectKey } from '../../../cluster/ids.ts';
+import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { Overview, TimelineEntry } from '../../../cluster/protocol/dashboard.ts';
+import type { Overview, TimelineEntry, UsageView } from '../../../cluster/protocol/dashboard.ts';
 import type { ApiRequest, ApiResponse, UserInfo } from '../../../cluster/protocol/request.ts';
 import {
   failure, isProblem, methodNotAllowed, noSuchPath, problemResponse,
@@ -21,6 +21,7 @@ import type { PeerStatus } from '../../replication/status.ts';
 import type { ActorQueries } from './actor-queries.ts';
 import { eventsOf } from './events.ts';
 import { nodesOf, serversOf } from './nodes.ts';
+import type { UsageCache } from './usage.ts';
 import { workloadsOf } from './workloads.ts';
 import type { MayList } from './workloads.ts';
 
@@ -28,6 +29,8 @@ export interface DashboardSources {
   status(): PeerStatus;
   timeline(): readonly TimelineEntry[];
   readonly actors: Pick<ActorQueries, 'ask'>;
+  readonly usage?: UsageCache;
+  staleness?(): Pick<Overview, 'staleMs'>;
 }
 
 type Respond = (response: ApiResponse) => void;
@@ -59,6 +62,8 @@ export function createDashboardRoutes(
       case 'events':
         return unless(refused(user, 'list', resources.events, namespace),
           () => respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))));
+      case 'usage':
+        return respond(json(JSON.stringify(usage(user, namespace, name))));
       case 'pod-actors':
         return unless(refused(user, 'get', resources.pods, namespace, name), () => podActors(namespace, name, respond));
       case 'node-actors':
@@ -90,12 +95,30 @@ export function createDashboardRoutes(
       timeline: sources.timeline(),
     };
     return {
-      peer, quorum, cluster,
+      peer, quorum, cluster, ...sources.staleness?.(),
       user: user.name,
       nowMs: core.ports.clock.wallMs(),
       servers: serversOf(state, members),
       revision: state.revision,
       workloads: knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList),
+    };
+  }
+
+  /** Of the pod `namespace/name`; of the node `name` and its pods; or of all nodes. It takes the rights of `kubectl top`. */
+  function usage(user: UserInfo, namespace: string, name: string): UsageView {
+    const read = sources.usage ?? ((): [] => []);
+    const may = (verb: string, of: string, within: string, named = ''): boolean =>
+      refused(user, verb, resourceName(`metrics.k8s.io/${of}`), within, named) === null;
+    if (namespace !== '') {
+      const node = get<Pod>(core.state, objectKey(resources.pods, namespace, name))?.spec.nodeName;
+      const readings = node && may('get', 'pods', namespace, name) ? read([node]) : [];
+      return { nodes: [], pods: readings.flatMap(({ pods }) => pods).filter((pod) => pod.namespace === namespace && pod.name === name) };
+    }
+    if (!may('list', 'nodes', '')) return { nodes: [], pods: [] };
+    const readings = read(sources.status().members.map((member) => member.name).filter((each) => name === '' || each === name));
+    return {
+      nodes: readings.map(({ node }) => node),
+      pods: name === '' ? [] : readings.flatMap(({ pods }) => pods).filter((pod) => may('list', 'pods', pod.namespace)),
     };
   }
 

@@ -7,11 +7,13 @@ import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { isReplaceable } from '../../../cluster/objects/outages.ts';
 import { isTerminating } from '../../../cluster/objects/pod-state.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import type { ApplicationView, PodView, Workloads } from '../../../cluster/protocol/dashboard.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { jobOutcome, podCause, workloadCause } from './causes.ts';
 
 /** An empty namespace stands for all of them. */
 export type MayList = (resource: ResourceName, namespace: string) => boolean;
@@ -36,9 +38,12 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
     .flatMap((each) => list<T>(state, resource, each));
 
   const applications = new Map<string, ApplicationView>();
-  function add(within: string, kind: string, name: string, desired: number | null): string {
+  function add(within: string, kind: string, name: string, workload: KubeObject | null): string {
     const id = `${within}/${kind}/${name}`;
-    if (!applications.has(id)) applications.set(id, { id, namespace: within, kind, name, desired });
+    if (applications.has(id)) return id;
+    const details = workload === null ? { desired: null }
+      : { desired: desiredOf(workload), cause: workloadCause(workload), outcome: kind === 'Job' ? jobOutcome(workload) : null };
+    applications.set(id, { id, namespace: within, kind, name, ...details });
     return id;
   }
 
@@ -50,7 +55,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
       const { namespace: within = '', name, uid } = object.metadata;
       const owner = inherited(object);
       if (owner === undefined && applications.size === dashboardLimits.objectsMax) omitted += 1;
-      else applicationByUid.set(uid, owner ?? add(within, kind, name, desiredOf(object)));
+      else applicationByUid.set(uid, owner ?? add(within, kind, name, object));
     }
   }
 
@@ -87,12 +92,14 @@ function declaredOwner(pod: Pod): { readonly kind: string; readonly name: string
 
 function podView(pod: Pod, application: string): PodView {
   const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;
-  const status = podState(pod);
+  const status = podState(pod), health = healthOf(pod, status);
   const containers = [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
   return {
     namespace, name, application, status, created,
     node: pod.spec.nodeName ?? '',
-    health: healthOf(pod, status),
+    health,
+    cause: health === 'waiting' || health === 'failing' ? podCause(pod) : '',
+    isReplaceable: isReplaceable(pod),
     restarts: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0),
   };
 }

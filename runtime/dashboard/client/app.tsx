@@ -86,12 +86,18 @@ function StaleBanner({ ageMs, error }: { ageMs: number; error: RequestError | nu
 }
 
 function Warnings({ view }: { view: View }): VNode {
+  const age = typeof view.staleMs === 'number' && <span aria-live="off">, from {duration(view.staleMs)} ago</span>;
   return (
     <>
       {!view.quorum && (
         <Banner tone="bad" title={`${view.peer} has no quorum`}>
-          It refuses writes, and you see the last state that it knows. If this outlasts an election,
+          It refuses writes, and you see the last state that it knows{age}. If this outlasts an election,
           bring the missing voters back, or run <code>shoal recover</code> if they are gone for good.
+        </Banner>
+      )}
+      {view.quorum && view.staleMs !== undefined && (
+        <Banner tone="bad" title={`${view.peer} is not keeping up with the leader`}>
+          You see the last state that it knows{age}. Ask another peer.
         </Banner>
       )}
       {view.workloads.omitted > 0 && (

@@ -23,3 +23,14 @@ const dayAndTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'short', time
 export function clockTime(atMs: number, nowMs: number): string {
   return (new Date(atMs).toDateString() === new Date(nowMs).toDateString() ? time : dayAndTime).format(atMs);
 }
+
+/** In Kubernetes' notation below one core. */
+export const cores = (milli: number): string =>
+  (milli < 999.5 ? `${Math.round(milli)}m` : plural(Number((milli / 1000).toFixed(1)), 'core'));
+
+export function bytes(count: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));
+  const value = count / 1024 ** power;
+  return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${units[power]}`;
+}

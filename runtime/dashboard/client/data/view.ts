@@ -44,11 +44,23 @@ export async function loadView(namespace: string, previous: View | null): Promis
   return { ...overview, workloads, nodes, pods, applications, receivedMs: Date.now() };
 }
 
+/** Why an application is not healthy: its own cause, or that of its worst pod. */
+export function causeOf({ cause, pods }: ShownApplication): string {
+  const worst = ['bad', 'warn'].flatMap((tone) => pods.filter((pod) => pod.tone === tone));
+  const stranded = pods.find(({ status }) => status === 'Unknown');
+  return cause || (stranded && `node ${stranded.node} is unreachable`) || worst.find((pod) => pod.cause)?.cause
+    || (worst[0]?.status ?? '');
+}
+
 function withHealth(application: ApplicationView, pods: readonly ShownPod[], workloads: Workloads): ShownApplication {
   const ready = pods.filter(({ tone }) => tone === 'good').length;
   const desired = application.desired ?? pods.filter(({ health }) => health !== 'ended').length;
   const shown = (status: string, tone: Tone): ShownApplication =>
     ({ ...application, pods, status, tone, ready: `${ready}/${desired}` });
+  if (application.outcome) {
+    return { ...shown(application.outcome, application.outcome === 'Failed' ? 'bad' : 'idle'), ready: '–' };
+  }
+  if (application.kind === 'Pod' && pods[0]?.status === 'Completed') return { ...shown('Completed', 'idle'), ready: '–' };
   if (desired > 0 && ready >= desired) return shown('Healthy', 'good');
   if (workloads.omitted > 0 || !workloads.namespaces.includes(application.namespace)) {
     return { ...shown('Unknown', 'idle'), ready: '–' };

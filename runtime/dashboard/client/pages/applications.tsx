@@ -3,15 +3,17 @@
 import type { VNode } from 'preact';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { getJson, podPath } from '../data/api.ts';
+import { capitalize } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { href, setQuery } from '../data/route.ts';
 import type { Route } from '../data/route.ts';
+import { causeOf } from '../data/view.ts';
 import type { PageProps, ShownApplication, ShownPod } from '../data/view.ts';
 import { Events } from '../parts/events.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Facts, Heading, Status, Table, Tabs } from '../parts/layout.tsx';
 import { Logs } from '../parts/logs.tsx';
-import { Empty, Loaded } from '../parts/notices.tsx';
+import { Banner, Empty, Loaded } from '../parts/notices.tsx';
 import { PodMarks, PodTable } from '../parts/pods.tsx';
 
 const nodeCount = ({ pods }: ShownApplication): number =>
@@ -63,6 +65,7 @@ function Application({ view, route }: PageProps): VNode {
     return <Empty title="No such application">It was deleted, or your roles don’t let you list it.</Empty>;
   }
   const { namespace, kind, name, pods } = application;
+  const cause = application.tone === 'bad' || application.tone === 'warn' ? causeOf(application) : '';
   const facts = {
     Status: <Status {...application} />,
     Ready: application.ready,
@@ -77,6 +80,7 @@ function Application({ view, route }: PageProps): VNode {
   return (
     <>
       <Heading title={name}>{kind} in <a href={href(['applications'], { namespace })}>{namespace}</a></Heading>
+      {cause && <Banner tone={application.tone} title={application.status}>{capitalize(cause)}</Banner>}
       <Facts facts={facts} />
       <Tabs tabs={tabs} selected={route.query['tab']} />
     </>

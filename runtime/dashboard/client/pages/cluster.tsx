@@ -1,29 +1,34 @@
-// The front page: how many more failures the cluster survives, and the map.
+// The front page: what one failure would stop, what needs attention, and the map.
 
 import type { VNode } from 'preact';
-import type { ClusterView } from '../../../../cluster/protocol/dashboard.ts';
-import { byName, plural } from '../data/format.ts';
+import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
+import { byName, capitalize, plural } from '../data/format.ts';
+import { risksOf } from '../data/risks.ts';
+import type { Risk } from '../data/risks.ts';
 import { href } from '../data/route.ts';
-import type { Marked, PageProps, Tone, View } from '../data/view.ts';
+import { causeOf } from '../data/view.ts';
+import type { Marked, PageProps, ShownApplication, Tone, View } from '../data/view.ts';
 import { Filters, matches } from '../parts/filters.tsx';
 import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
 import { bareNode, ClusterMap, roomyNodesMax } from '../parts/map.tsx';
 import { Empty, Prose } from '../parts/notices.tsx';
+import { NodeMeters, nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 
 const legend = { good: 'Ready', warn: 'Not ready', bad: 'Failing', idle: 'Ended or unknown' };
 const recentEntries = 12;
-const openProblems = 3;
+const openItems = 3;
 
 export function ClusterPage({ view, route }: PageProps): VNode {
   const { cluster } = view;
+  const usage = useUsage();
   const pods = view.pods.filter(({ name, node }) => matches(route, name) || matches(route, node));
   const nodes = cluster !== null ? view.nodes
     : [...new Set(view.pods.map(({ node }) => node))].filter(Boolean).map(bareNode).sort(byName);
   const map = (
     <Card title="Map" tools={<Filters view={view} route={route} />}>
       {nodes.length + pods.length === 0 ? <Empty title="No pods">There are none that your roles let you list.</Empty>
-        : <ClusterMap nodes={nodes} pods={pods} legend={legend} />}
+        : <ClusterMap nodes={nodes} pods={pods} legend={legend} meters={(node) => <NodeMeters node={node} usage={usage} />} />}
     </Card>
   );
   if (cluster === null) {
@@ -38,10 +43,16 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   }
   // Below a large map, the problems would be out of sight.
   const isSmall = nodes.length <= roomyNodesMax;
-  const problems = <Problems problems={cluster.problems} applications={view.applications} />;
+  const risks = risksOf(view.applications);
+  const problems = (
+    <>
+      <Notes title="Needs attention" items={problemItems(cluster.problems, view.applications)} />
+      <Notes title="Single points of failure" items={risks.map(riskItem)} />
+    </>
+  );
   return (
     <>
-      <Summary view={view} cluster={cluster} />
+      <Summary view={view} cluster={cluster} risks={risks} usage={usage} />
       <div class="columns">
         <div class="stack">{map}{isSmall && problems}</div>
         <div class="stack">
@@ -55,8 +66,10 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   );
 }
 
-function Summary({ view, cluster }: { view: View; cluster: ClusterView }): VNode {
-  const [tone, title, explanation] = verdictOn(view.quorum, cluster.survives);
+function Summary(
+  { view, cluster, risks, usage }: { view: View; cluster: ClusterView; risks: readonly Risk[]; usage: UsageView | null },
+): VNode {
+  const [tone, title, explanation] = verdictOn(view, cluster.survives, risks);
   const leader = view.nodes.find(({ role }) => role === 'leader');
   const healthy = (all: readonly Marked[]): VNode =>
     <>{all.filter((each) => each.tone === 'good').length} <small>of {all.length}</small></>;
@@ -65,40 +78,78 @@ function Summary({ view, cluster }: { view: View; cluster: ClusterView }): VNode
     'Leader': <>{leader?.name ?? 'None'} <small>term {cluster.term}</small></>,
     'Nodes ready': healthy(view.nodes),
     'Pods ready': healthy(view.pods.filter(({ health }) => health !== 'ended')),
-    'Applications healthy': healthy(view.applications.filter(({ status }) => status !== 'Idle')),
+    'Applications healthy': healthy(view.applications.filter(({ status }) => status !== 'Idle' && status !== 'Completed')),
     'Version': [...versions].sort().join(', '),
   };
   return (
     <>
       <div role="status"><Heading tone={tone} title={title}>{explanation}</Heading></div>
       <Facts facts={facts} />
+      <Facts facts={nodeUsageFacts(view.nodes, usage)} />
     </>
   );
 }
 
-function verdictOn(quorum: boolean, survives: number): [Tone, string, string] {
-  if (!quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
-  if (survives === 0) return ['warn', 'One more failure can stop writes', 'The cluster has a quorum, but no voter to spare.'];
+function verdictOn(view: View, survives: number, risks: readonly Risk[]): [Tone, string, string] {
+  if (!view.quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
+  const [worst] = risks, down = view.applications.filter(({ status }) => status === 'Down');
+  const downNow = down.length === 0 ? '' : ` Down now: ${namesOf(down)}.`;
+  const stopped = risks.filter(({ node }) => node === worst?.node).map(({ application }) => application);
+  const loss = worst && `Losing ${worst.node} would stop ${namesOf(stopped)}`;
+  if (survives === 0) {
+    return ['warn', 'One more failure can stop writes', `The cluster has a quorum, but no voter to spare.${loss ? ` ${loss}.` : ''}${downNow}`];
+  }
+  const failures = plural(survives, 'more failure');
+  if (loss !== undefined) {
+    const others = risks.filter(({ node }) => node !== worst?.node).map(({ application }) => application);
+    const also = others.length === 0 ? '' : `One failure could also stop ${namesOf(others)}. `;
+    return ['warn', loss, `${also}The cluster itself survives ${failures}.${downNow}`];
+  }
   const which = survives === 1 ? 'Any node can fail' : `Any ${survives} nodes can fail at once`;
-  return ['good', `Survives ${plural(survives, 'more failure')}`, `${which}, even the leader, and the cluster carries on.`];
+  const scope = view.workloads.namespace === '' ? '' : ` in ${view.workloads.namespace}`;
+  return [down.length === 0 ? 'good' : 'warn', `Survives ${failures}`,
+    `${which}, even the leader, and the cluster carries on. No application${scope} depends on a single node.${downNow}`];
 }
 
-function Problems({ problems, applications }: Pick<ClusterView, 'problems'> & Pick<View, 'applications'>): VNode | null {
-  const unhealthy = applications.filter(({ status }) => status === 'Down' || status === 'Degraded');
-  const items = [
+function namesOf(applications: readonly ShownApplication[]): string {
+  const names = applications.map(({ name }) => name);
+  return new Intl.ListFormat('en').format(names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names);
+}
+
+const linkTo = ({ namespace, kind, name }: ShownApplication): VNode =>
+  <a href={href(['applications', namespace, kind, name])}>{name}</a>;
+
+function problemItems(problems: readonly string[], applications: readonly ShownApplication[]): VNode[] {
+  const unhealthy = applications.filter(({ status }) => ['Down', 'Degraded', 'Failed'].includes(status));
+  return [
     ...problems.map((problem) => <li key={problem}><Prose text={problem} /></li>),
-    ...unhealthy.map(({ id, namespace, kind, name, ready }) => (
-      <li key={id}><a href={href(['applications', namespace, kind, name])}>{name}</a> has {ready} pods ready.</li>
+    ...unhealthy.map((application) => (
+      <li key={application.id}>
+        {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.
+        {' '}<span class="muted">{capitalize(causeOf(application))}</span>
+      </li>
     )),
   ];
+}
+
+const riskItem = ({ application, node, isLasting }: Risk): VNode => (
+  <li key={application.id}>
+    {linkTo(application)} runs only on {node}.{' '}
+    <span class="muted">
+      {isLasting ? 'If that node fails, it can stay down until the node is back.' : 'If that node fails, it is down until it has started elsewhere.'}
+    </span>
+  </li>
+);
+
+function Notes({ title, items }: { title: string; items: readonly VNode[] }): VNode | null {
   if (items.length === 0) return null;
   return (
-    <Card title="Needs attention">
-      <ul class="notes">{items.slice(0, openProblems)}</ul>
-      {items.length > openProblems && (
+    <Card title={title}>
+      <ul class="notes">{items.slice(0, openItems)}</ul>
+      {items.length > openItems && (
         <details>
-          <summary>{items.length - openProblems} more</summary>
-          <ul class="notes">{items.slice(openProblems)}</ul>
+          <summary>{items.length - openItems} more</summary>
+          <ul class="notes">{items.slice(openItems)}</ul>
         </details>
       )}
     </Card>

@@ -9,12 +9,14 @@ import type { PageProps } from '../data/view.ts';
 import { Details } from '../parts/details.tsx';
 import { Events } from '../parts/events.tsx';
 import { Facts, Heading, Status, Tabs } from '../parts/layout.tsx';
-import { Empty, Loaded } from '../parts/notices.tsx';
+import { Banner, Empty, Loaded, Prose } from '../parts/notices.tsx';
 import { PodTable } from '../parts/pods.tsx';
+import { nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 import { Actors } from '../statechart/actors.tsx';
 
 export function NodePage({ view, route }: PageProps): VNode {
   const [, name = ''] = route.path;
+  const usage = useUsage({ name });
   const node = view.nodes.find((each) => each.name === name);
   if (node === undefined && view.cluster !== null) return <Empty title="No such node">{name} is not in this cluster.</Empty>;
   const facts = node && {
@@ -24,8 +26,9 @@ export function NodePage({ view, route }: PageProps): VNode {
     Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)} GiB`,
     Version: node.version,
   };
+  const problems = view.cluster?.problems.filter((problem) => problem.startsWith(`${name} `)) ?? [];
   const tabs = {
-    Pods: <PodTable pods={view.pods.filter((pod) => pod.node === name)} nowMs={view.nowMs} />,
+    Pods: <PodTable pods={view.pods.filter((pod) => pod.node === name)} nowMs={view.nowMs} uses={usage?.pods ?? []} />,
     Statechart: <Actors path={dashboardPath('node-lifecycle', { name })} route={route} />,
     Agents: <Actors path={dashboardPath('node-actors', { name })} route={route} />,
     Events: <Events namespace="default" kind="Node" name={name} nowMs={view.nowMs} />,
@@ -34,7 +37,9 @@ export function NodePage({ view, route }: PageProps): VNode {
   return (
     <>
       <Heading title={name}>Node{node?.zone && ` in zone ${node.zone}`}</Heading>
+      {problems.map((problem) => <Banner key={problem} tone="warn" title="Needs attention"><Prose text={problem} /></Banner>)}
       {facts && <Facts facts={facts} />}
+      <Facts facts={nodeUsageFacts(node ? [node] : [], usage)} />
       <Tabs tabs={tabs} selected={route.query['tab']} />
     </>
   );

@@ -30,7 +30,8 @@ export function Card({ title, tools, children }: Titled): VNode {
 export const Status = ({ tone, status }: Marked): VNode => <span class="status"><i class={`mark ${tone}`} />{status}</span>;
 
 /** Leaves out facts that are empty. */
-export function Facts({ facts }: { facts: Record<string, ComponentChildren> }): VNode {
+export function Facts({ facts }: { facts: Record<string, ComponentChildren> }): VNode | null {
+  if (Object.keys(facts).length === 0) return null;
   return (
     <dl class="facts">
       {Object.entries(facts).filter(([, value]) => value !== '' && value !== undefined)

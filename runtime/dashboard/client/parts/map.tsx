@@ -1,14 +1,14 @@
 // The cluster map: the voters on the replicated log, and the other nodes below them by zone. Nodes are sorted by
 // name, so an election moves nothing but the leader's badge.
 
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { capitalize, plural } from '../data/format.ts';
 import { href } from '../data/route.ts';
 import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
 import { Status } from './layout.tsx';
 import { PodChips, PodMarks } from './pods.tsx';
 
-export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone'>;
+export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone' | 'capacity'>;
 type Meanings = Partial<Record<Tone, string>>;
 
 /** Up to these sizes there is room for the pods' names. */
@@ -19,7 +19,9 @@ const namedPodsMax = 10;
 export const bareNode = (name: string): MapNode => ({ name, role: null, zone: '', status: '', tone: 'idle' });
 
 export function ClusterMap(
-  { nodes, pods, legend }: { nodes: readonly MapNode[]; pods: readonly ShownPod[]; legend: Meanings },
+  { nodes, pods, legend, meters }: {
+    nodes: readonly MapNode[]; pods: readonly ShownPod[]; legend: Meanings; meters?: (node: MapNode) => VNode;
+  },
 ): VNode {
   const podsOn = Map.groupBy(pods, ({ node }) => node);
   const isRoomy = nodes.length <= roomyNodesMax;
@@ -27,7 +29,9 @@ export function ClusterMap(
   const zones = Map.groupBy(nodes.filter((node) => !voters.includes(node)), ({ zone }) => zone);
   const unscheduled = podsOn.get('') ?? [];
   const tiles = (group: readonly MapNode[]): VNode[] =>
-    group.map((node) => <Tile key={node.name} node={node} pods={podsOn.get(node.name) ?? []} isRoomy={isRoomy} />);
+    group.map((node) => (
+      <Tile key={node.name} node={node} pods={podsOn.get(node.name) ?? []} isRoomy={isRoomy}>{isRoomy && meters?.(node)}</Tile>
+    ));
   return (
     <div class={isRoomy ? 'map' : 'map dense'}>
       {voters.length > 0 && (
@@ -60,7 +64,9 @@ export function ClusterMap(
   );
 }
 
-function Tile({ node, pods, isRoomy }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean }): VNode {
+function Tile(
+  { node, pods, isRoomy, children }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean; children: ComponentChildren },
+): VNode {
   const { name, role, zone, status, tone } = node;
   const votes = role === 'leader' || role === 'voter';
   const details = [status, votes && zone && `zone ${zone}`, isRoomy && plural(pods.length, 'pod')];
@@ -73,6 +79,7 @@ function Tile({ node, pods, isRoomy }: { node: MapNode; pods: readonly ShownPod[
       {(isRoomy || votes || tone !== 'good') && (
         <small>{details.filter(Boolean).join(' · ')}</small>
       )}
+      {children}
       {isRoomy && pods.length <= namedPodsMax ? <PodChips pods={pods} /> : <PodMarks pods={pods} />}
     </li>
   );

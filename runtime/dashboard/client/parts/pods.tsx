@@ -1,11 +1,13 @@
 // Pods as a table, as named chips, or as marks where space is short.
 
 import type { VNode } from 'preact';
+import type { PodUse } from '../../../../cluster/protocol/dashboard.ts';
 import { duration, plural } from '../data/format.ts';
 import { href } from '../data/route.ts';
 import type { ShownPod } from '../data/view.ts';
 import { Status, Table } from './layout.tsx';
 import { Empty } from './notices.tsx';
+import { useTexts } from './usage.tsx';
 
 interface Pods { readonly pods: readonly ShownPod[] }
 
@@ -18,16 +20,19 @@ const describe = ({ namespace, name, status }: ShownPod): string => `${namespace
 export const NodeLink = ({ name }: { name: string }): VNode =>
   (name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>);
 
-export function PodTable({ pods, nowMs }: Pods & { nowMs: number }): VNode {
+export function PodTable({ pods, nowMs, uses }: Pods & { nowMs: number; uses?: readonly PodUse[] }): VNode {
   if (pods.length === 0) return <Empty title="No pods">There are none here that your roles let you list.</Empty>;
+  const used = (pod?: ShownPod): Record<string, string> => (uses === undefined ? {}
+    : useTexts(uses.find(({ namespace, name }) => namespace === pod?.namespace && name === pod.name)));
   return (
-    <Table columns={['Pod', 'Status', 'Namespace', 'Node', 'Restarts', 'Age']}>
+    <Table columns={['Pod', 'Status', 'Namespace', 'Node', ...Object.keys(used()), 'Restarts', 'Age']}>
       {pods.map((pod) => (
         <tr key={podHref(pod)}>
           <td><a href={podHref(pod)}>{pod.name}</a></td>
           <td><Status {...pod} /></td>
           <td>{pod.namespace}</td>
           <td><NodeLink name={pod.node} /></td>
+          {Object.entries(used(pod)).map(([name, text]) => <td key={name}>{text}</td>)}
           <td>{pod.restarts}</td>
           <td>{duration(nowMs - Date.parse(pod.created))}</td>
         </tr>
