@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../cluster.ts';
 import { answers, eventually, expectAnswers, gatewayOf, insidePod, resolve, service, webPod } from './fixtures.ts';
+import { preparePrimary } from './self-fencing.ts';
 
 const shopIP = '10.96.0.20', payrollIP = '10.96.0.21', stickyIP = '10.96.0.22', nearIP = '10.96.0.23';
 const shopNames = ['shop-1', 'shop-2', 'shop-3'], payrollNames = ['payroll-1', 'payroll-3'];
@@ -250,9 +251,25 @@ export function networkFaultTests(test) {
     await expectAnswers(shop[0], shopIP, shopNames);
   });
 
+  // The host stays cut off for the next test.
+  test('a primary that fences itself by the API stops when its host is cut off, and stays down', async (cluster) => {
+    const third = cluster.peer(3), primary = await preparePrimary(third, shop[2]);
+    try {
+      primary.start();
+      await primary.reaches('serving');
+      third.cut();
+      const cutMs = Date.now();
+      await primary.reaches('fenced by 503');
+      primary.start();
+      await primary.reaches('fenced by 503');
+      assert.not(primary.statesSince(cutMs).includes('serving'));
+    } finally {
+      primary.stop();
+    }
+  });
+
   test('a host without a quorum serves from its own pod, which keeps its address in a new sandbox', async (cluster) => {
     const third = cluster.peer(3);
-    third.cut();
     await Promise.all([
       expectAnswers(third, shopIP, ['shop-3'], 30), expectAnswers(shop[0], shopIP, ['shop-1', 'shop-2']),
     ]);
