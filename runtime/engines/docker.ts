@@ -150,7 +150,7 @@ async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done>
 
 async function createContainer({ docker, owner, messages, pulled }: Machine, spec: ContainerSpec): Promise<Done> {
   const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
-  const message = messages.mount(name, spec);
+  const message = await messages.mount(name, spec);
   const mounts = [...spec.mounts ?? [], ...message === null ? [] : [
     { source: message.Source, target: message.Target, readOnly: false, relabel: true } as const,
   ]];
@@ -240,7 +240,7 @@ async function nameOf(docker: Dockerode, id: string): Promise<string | null> {
 /** 404: gone already; 409: its removal is under way. */
 async function erase({ docker, messages }: Machine, id: string, name: string): Promise<void> {
   await ignoring([404, 409], docker.getContainer(id).remove({ force: true, v: true }));
-  messages.drop(name);
+  await messages.drop(name);
 }
 
 async function stopSandbox({ docker, hostIP }: Machine, id: string): Promise<Done> {

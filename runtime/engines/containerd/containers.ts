@@ -1,14 +1,13 @@
 // Creates, finds and removes one peer's containers. Each has a directory with its log and termination message.
 
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
 import { podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
-import { firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
+import { createMessageFile, firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
 import { cgroupParents, limitPids } from './cgroups.ts';
 import { CriError, hasCode, nullIfGone } from './client.ts';
 import type { CriClient } from './client.ts';
@@ -61,7 +60,7 @@ export class Containers {
     if (image === null) throw new Error(`No such image: ${spec.image}`);
     const folder = `${spec.name}_${spec.attempt}`;
     const dir = join(this.#sandboxes.dirOf(sandbox.labels), folder);
-    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    await mkdir(dir, { recursive: true, mode: 0o700 });
     const labels = {
       ...identity, ...specLabels(spec),
       [label.imageId]: image.id, [label.imageRef]: imageRef(spec.image, image.repoDigests) ?? '',
@@ -69,7 +68,7 @@ export class Containers {
     };
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
-      config: { ...containerConfig(withMessageFile(spec, dir), image), labels, logPath: join(folder, 'log') },
+      config: { ...containerConfig(await withMessageFile(spec, dir), image), labels, logPath: join(folder, 'log') },
       sandboxConfig: this.#sandboxes.configOf(sandbox.labels, { security: { privileged: spec.security?.privileged } }),
     });
     return id;
@@ -157,12 +156,10 @@ function specLabels({ pod, name, image, stdin, stdinOnce, pidsLimit, termination
   };
 }
 
-function withMessageFile(spec: ContainerSpec, dir: string): ContainerSpec {
+async function withMessageFile(spec: ContainerSpec, dir: string): Promise<ContainerSpec> {
   if (!spec.terminationMessagePath) return spec;
   const source = join(dir, messageFile);
-  writeFileSync(source, '');
-  // The container may run as any user.
-  chmodSync(source, 0o666);
+  await createMessageFile(source);
   const mount = { source, target: spec.terminationMessagePath, readOnly: false, relabel: true } as const;
   return { ...spec, mounts: [...spec.mounts ?? [], mount] };
 }

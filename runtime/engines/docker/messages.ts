@@ -3,14 +3,14 @@
 // What always holds: a file belongs to one container name and goes with it; no more of it is read than
 // Kubernetes shows.
 
-import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type Dockerode from 'dockerode';
 import type { ContainerFact, ContainerSpec } from '../../../cluster/ports.ts';
 import { containerFact, lifeOf } from './facts.ts';
 import { label } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
-import { firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
+import { createMessageFile, firstBytes, logBytesMax, logLinesMax, removeMessageFile } from '../shared/termination-message.ts';
 import { featuresOf } from './features.ts';
 
 /** What Docker says of a container, with its last words. */
@@ -19,8 +19,8 @@ export type FactOf = (info: Dockerode.ContainerInspectInfo) => Promise<Container
 export interface Messages {
   readonly factOf: FactOf;
   /** The mount for a container that is about to be made; null where its spec asks for none. */
-  mount(name: string, spec: ContainerSpec): Dockerode.MountSettings | null;
-  drop(name: string): void;
+  mount(name: string, spec: ContainerSpec): Promise<Dockerode.MountSettings | null>;
+  drop(name: string): Promise<void>;
 }
 
 export function openMessages(docker: Dockerode, dir: string): Messages {
@@ -39,15 +39,13 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
       const isDiscarded = info.State.Running && !info.HostConfig.Memory && !(await featuresOf(docker)).limitsMemory;
       return isDiscarded ? { ...fact, unenforced: ['memory'] } : fact;
     },
-    mount(name, spec) {
+    async mount(name, spec) {
       if (spec.terminationMessagePath === undefined || spec.terminationMessagePath === '') return null;
       const path = pathOf(name);
-      writeFileSync(path, '', { flag: 'a' });
-      // The program may run as anyone.
-      chmodSync(path, 0o666);
+      await createMessageFile(path);
       return { Type: 'bind', Source: path, Target: spec.terminationMessagePath, ReadOnly: false };
     },
-    drop(name) { rmSync(pathOf(name), { force: true }); },
+    drop: (name) => removeMessageFile(pathOf(name)),
   };
 }
 
