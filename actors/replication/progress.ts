@@ -32,7 +32,7 @@ export interface ProgressHooks {
 
 export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: ProgressHooks): Progress {
   let currentAtMs: number | null = null;
-  /** When the last successful read began. Null until the peer has caught up, which is not this check's business. */
+  /** When the last successful read began. Null until the peer has caught up; until then `catch-up.ts` does the asking. */
   let confirmedAtMs: number | null = null;
   /** Ticks since the first probe that has not been followed by a successful read; null if there is none. */
   let waitedTicks: number | null = null;
@@ -43,7 +43,7 @@ export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: Pr
     const askedMs = core.now();
     reads.read((result) => {
       if (result === 'fresh') confirm(askedMs);
-      else if (confirmedAtMs !== null) waitedTicks ??= 0;
+      else waitedTicks ??= 0;
       done(result);
     });
   };
@@ -57,7 +57,7 @@ export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: Pr
   }
 
   function probe(): void {
-    if (probing) return;
+    if (probing || confirmedAtMs === null) return;
     probing = true;
     waitedTicks ??= 0;
     read(() => { probing = false; });
@@ -66,10 +66,9 @@ export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: Pr
   return {
     read, isLost,
     tick() {
-      if (confirmedAtMs === null) return;
       if (waitedTicks !== null) waitedTicks += 1;
       if (waitedTicks === healthLimits.logLostTicks) hooks.changed();
-      if (waitedTicks !== null || core.now() - confirmedAtMs >= hooks.intervalMs()) probe();
+      if (waitedTicks !== null || core.now() - (confirmedAtMs ?? 0) >= hooks.intervalMs()) probe();
     },
     leaderFound() {
       if (waitedTicks !== null) probe();
@@ -79,6 +78,6 @@ export function createProgress(core: Core, reads: Pick<Reads, 'read'>, hooks: Pr
     },
     ageMs: () => (currentAtMs === null ? null : core.now() - currentAtMs),
     isInDoubt: () => (waitedTicks ?? 0) > 0,
-    finding: () => (isLost() ? { check: 'log', detail: hooks.cause() } : null),
+    finding: () => (isLost() && confirmedAtMs !== null ? { check: 'log', detail: hooks.cause() } : null),
   };
 }

@@ -46,6 +46,13 @@ function setUp(staleReads: StaleReads = 'admins'): { scene: Scene; victim: numbe
       versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
     },
   });
+  create('/apis/apiregistration.k8s.io/v1/apiservices', {
+    metadata: { name: 'v1.aggregated.example.com' },
+    spec: {
+      group: 'aggregated.example.com', version: 'v1', groupPriorityMinimum: 100, versionPriority: 100,
+      service: { namespace: 'default', name: 'extension' }, insecureSkipTLSVerify: true,
+    },
+  });
   create(leasePath, { metadata: { name: 'primary' }, spec: { holderIdentity: 'db-1' } });
   create(configMapsPath, configMap('settings'));
   scene.pass(1_000);
@@ -57,6 +64,7 @@ const reads = [
   `${leasePath}/primary`, leasePath, `${leasePath}/missing`, `${leasePath}?watch=1`,
   `${leasePath}?watch=1&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan`,
   '/api/v1/namespaces/default/status', gadgetsPath, '/apis/unknown.example.com/v1/things',
+  '/apis/aggregated.example.com/v1/things', '/apis/metrics.k8s.io/v1beta1/nodes',
   '/api/v1/namespaces/default/pods/any/log?resourceVersion=0',
 ];
 
@@ -68,7 +76,7 @@ test('a cut-off peer refuses every kind of read to a program, and ends its watch
   assert.is(send(scene, victim, `${leasePath}/primary`, program).status, 503, 'from the first moment');
   scene.until('the watch ends', () => watch.ended, 8_000);
   for (const target of [...reads, `${leasePath}?watch=1&resourceVersion=1`]) {
-    assert.is(send(scene, victim, target, program).status, 503, target);
+    assert.match(send(scene, victim, target, program).body ?? '', /can't confirm that its state is current.*"code":503/, target);
   }
   const review = { spec: { resourceAttributes: { verb: 'get', resource: 'pods' } } };
   assert.is(send(scene, victim, '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', program, review).status, 503);
@@ -111,6 +119,17 @@ test('with stale reads turned off, only the peer\'s status still answers', () =>
   scene.strike({ kind: 'partition', a: [victim], b: others, direction: 'both', forMs: 60_000 });
   const targets = [leasePath, '/shoal/v1/dashboard/overview', '/shoal/v1/status'];
   assert.equal(targets.map((target) => send(scene, victim, target, {}).status), [503, 503, 200]);
+});
+
+test('a peer that restarts while it is cut off ends the watches that it took in its first seconds', () => {
+  const { scene, victim, others } = setUp();
+  scene.pass(2_000);
+  scene.strike({ kind: 'partition', a: [victim], b: others, direction: 'both', forMs: 60_000 });
+  scene.strike({ kind: 'crash', peers: [victim], forMs: 500 });
+  scene.pass(1_000);
+  const watch = send(scene, victim, `${leasePath}?watch=1&resourceVersion=0`, program);
+  assert.is(watch.status, 200);
+  scene.until('the watch ends', () => watch.ended, 9_000);
 });
 
 test('an election ends no watch', () => {

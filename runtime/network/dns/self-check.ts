@@ -20,6 +20,8 @@ export function startSelfCheck(
 ): DnsSelfCheck {
   const name = `${randomUUID()}.health.${clusterDomain}`;
   let received = 0, failures = 0;
+  // Process pods get DNS only where the host leaves port 53 free. Where it never did, they run without.
+  let isExpected = !host.startsWith('127.');
 
   async function isAnswered(): Promise<boolean> {
     const socket = createSocket('udp4').unref(), before = received;
@@ -39,6 +41,7 @@ export function startSelfCheck(
     while (!signal.aborted) {
       const pause = setTimeout(intervalMs, undefined, { ref: false });
       failures = await isAnswered() ? 0 : failures + 1;
+      isExpected ||= failures === 0;
       await pause;
     }
   }
@@ -48,6 +51,6 @@ export function startSelfCheck(
     asked(question) {
       if (question === name) received += 1;
     },
-    problem: () => (failures < healthLimits.dnsFailuresMax ? null : `queries to ${host}:${port} don't reach it`),
+    problem: () => (!isExpected || failures < healthLimits.dnsFailuresMax ? null : `queries to ${host}:${port} don't reach it`),
   };
 }

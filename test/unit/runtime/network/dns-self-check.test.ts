@@ -12,13 +12,18 @@ test('fails when queries are dropped or another server answers them, and recover
   const server = createSocket('udp4').bind(0, '127.0.0.1'), closer = new AbortController();
   await once(server, 'listening');
   const { port } = server.address(), check = startSelfCheck('127.0.0.1', port, closer.signal, 20);
-  let mode = 'dropped';
+  let mode = 'dropped', queries = 0;
   server.on('message', (query, client) => {
+    queries += 1;
     if (mode === 'ours') check.asked(packet.decode(query).questions?.[0]?.name ?? '');
     if (mode !== 'dropped') server.send(query, client.port, client.address);
   });
   try {
-    assert.is(check.problem(), null);
+    await until('some queries', async () => queries > 6, 30_000);
+    assert.is(check.problem(), null, 'on loopback, DNS is optional until it has worked');
+    mode = 'ours';
+    queries = 0;
+    await until('some answers', async () => queries > 6, 30_000);
     for (mode of ['dropped', 'ours', 'another', 'ours']) {
       const expected = mode === 'ours' ? null : `queries to 127.0.0.1:${port} don't reach it`;
       await until(mode, async () => check.problem() === expected, 30_000);
