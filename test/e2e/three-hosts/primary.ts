@@ -7,11 +7,14 @@ import type { ClientHttp2Session } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const { server, ca, token } = JSON.parse(process.argv[2] ?? '') as Record<'server' | 'ca' | 'token', string>;
+type Access = Record<'server' | 'ca' | 'token', string>;
+
+export const primaryCommand = (access: Access): string[] => [process.execPath, import.meta.filename, JSON.stringify(access)];
+
 const path = '/apis/coordination.k8s.io/v1/namespaces/default/leases/primary';
 let session: ClientHttp2Session | null = null;
 
-async function verdict(): Promise<string> {
+async function verdict({ server, ca, token }: Access): Promise<string> {
   if (session === null || session.closed || session.destroyed) {
     session = connect(server, { ca, servername: 'kubernetes.default.svc' }).on('error', () => undefined);
   }
@@ -21,9 +24,9 @@ async function verdict(): Promise<string> {
   return status === 200 && lease.spec.holderIdentity === 'me' ? 'serving' : `fenced by ${status}`;
 }
 
-for (;;) {
+while (import.meta.main) {
   const atMs = Date.now();
-  const state = await verdict().catch(() => {
+  const state = await verdict(JSON.parse(process.argv[2] ?? '')).catch(() => {
     session?.destroy();
     return 'fenced by silence';
   });

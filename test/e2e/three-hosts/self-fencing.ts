@@ -1,8 +1,8 @@
 // Runs `primary.ts` in a pod's network, with the token and CA certificate that are mounted in the pod.
 
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { until } from '../cluster.ts';
+import { primaryCommand } from './primary.ts';
 
 export async function preparePrimary(host, pod) {
   const metadata = { name: 'primary' }, apiVersion = 'rbac.authorization.k8s.io/v1';
@@ -21,7 +21,7 @@ export async function preparePrimary(host, pod) {
     /** Ends an earlier run, as a restart of the container would. */
     start() {
       child?.kill();
-      child = pod.spawn([process.execPath, join(import.meta.dirname, 'primary.ts'), JSON.stringify({ server: `https://${ip}`, ca, token })]);
+      child = pod.spawn(primaryCommand({ server: `https://${ip}`, ca, token }));
       child.stderr.pipe(process.stderr);
       createInterface(child.stdout).on('line', (line) => verdicts.push(JSON.parse(line)));
     },
