@@ -12,7 +12,7 @@ export const diskLimits = {
   /** Emptied segments kept to be written again, which spares filling new ones with zeros. */
   segmentsSpareMax: 2,
   /** Files of a segment's size that are set aside for a full disk: the log between two snapshots, and both snapshots. */
-  reserveFiles: 8,
+  reserveFiles: 10,
   /** Small files that are set aside for the peer's other files, so that it can start on a full disk. */
   slackFiles: 4,
   slackBytes: 1024 * 1024,

@@ -22,7 +22,7 @@ import type { DiskRecord } from './disk/records.ts';
 import { recoverFolder } from './disk/recover.ts';
 import type { Recovered } from './disk/recover.ts';
 import { finishExchange, isUnsealed, reseal } from './disk/reseal.ts';
-import { keepReserve } from './disk/reserve.ts';
+import { isTight, keepReserve } from './disk/reserve.ts';
 import { openSeal } from './disk/seal.ts';
 import type { Seal } from './disk/seal.ts';
 import { inChunks, publishSnapshot, writeSnapshot } from './disk/snapshots.ts';
@@ -159,7 +159,8 @@ function createQueue(
   }
   async function publish(temporary: string, meta: SnapshotMeta, keepFrom: Index): Promise<void> {
     await publishSnapshot(folder, temporary, meta);
-    await writer.drop(keepFrom);
+    // The entries before a snapshot only spare a slow follower the snapshot, which isn't worth the last room on the disk.
+    await writer.drop(await isTight(folder) ? meta.index : keepFrom);
   }
   /** Written beside the log's writes; published in its turn, when all that came before it is durable. */
   async function save(

@@ -36,7 +36,7 @@ if (!mayMount) console.log('SKIP a full disk: mounting one needs root');
     const data = new Uint8Array(3 * 2 ** 20).fill(7), count = 60;
     for (let index = 1; index <= count; index += 1) {
       await onFullDisk(() => disk.port.write({ token: index, hard: { term: 1, vote: null }, entries: [{ index, term: 1, kind: 'command', data }] }), 'persisted');
-      if (index % 8 === 0) await onFullDisk(() => disk.port.saveSnapshot({ index, term: 1, members: [] }, [data], index), 'snapshot-saved');
+      if (index % 8 === 0) await onFullDisk(() => disk.port.saveSnapshot({ index, term: 1, members: [] }, [data], 0), 'snapshot-saved');
     }
     await disk.close();
     disk = null;
