@@ -41,6 +41,21 @@ test('data survives a power cut, a Secret comes back, and both go when they are 
   assert.equal(scene.call(1, 'GET', '/api/v1/persistentvolumes').object.items, []);
 });
 
+test('a pod that ends while its peer is down leaves no Secret behind', () => {
+  const scene = createScene(calmPlan(3, 1));
+  scene.form();
+  accepted(scene.call(1, 'POST', `${home}/secrets`, { metadata: { name: 'key' }, stringData: { key: 'hidden' } }), 201);
+  const env = [{ name: 'SIM_EXIT_AFTER_MS', value: '3000' }], volumes = [{ name: 'key', secret: { secretName: 'key' } }];
+  const containers = [{ name: 'app', image: 'shoal/app:1', env, volumeMounts: [{ name: 'key', mountPath: '/key' }] }];
+  accepted(scene.call(1, 'POST', `${home}/pods`, { metadata: { name: 'once' }, spec: { restartPolicy: 'Never', volumes, containers } }), 201);
+  scene.until('it runs', () => scene.pods().some(isReady), 2_000);
+  const { storage } = scene.world.machine(1);
+  assert.is(storage.pods().length, 1);
+  scene.strike({ kind: 'crash', peers: [1], forMs: 5_000 });
+  scene.pass(20_000);
+  assert.equal([scene.pods()[0].status.phase, storage.pods()], ['Succeeded', []]);
+});
+
 test('the simulator reports the removal of a volume that is in use', () => {
   for (const call of ['tear-down', 'delete-local']) {
     const { scene, storage, pod, directory } = startDatabase(2);

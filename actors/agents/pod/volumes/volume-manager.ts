@@ -40,7 +40,9 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   const active = new Map<string, PodVolumes>();
   /** Pods with files on the node, from an earlier run of the peer or a failed tear-down. */
   const leftovers = new Set<string>();
-  let listed = !hasVolumesPort(services);
+  /** Pods that have ended but may still have leftovers. Those go even though the pod's object stays. */
+  const ended = new Set<string>();
+  let listed = !hasVolumesPort(services), knowsLeftovers = listed;
 
   /** Without the port, a pod runs without its automatic token rather than not at all. */
   const needsVolumes = (pod: Pod): boolean =>
@@ -55,12 +57,15 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   function tearDown(uid: string, done: () => void): void {
     const volumes = active.get(uid);
     const isLeftover = leftovers.delete(uid);
+    if (knowsLeftovers) ended.delete(uid);
+    else ended.add(uid);
     if (volumes === undefined && !isLeftover) return done();
     active.delete(uid);
     volumes?.stop();
     callVolumes(services, { call: 'tear-down', pod: uid }, (reply) => {
       if (!reply.ok && hasVolumesPort(services)) {
         leftovers.add(uid);
+        ended.add(uid);
         services.trace('volumes', 'tear-down-failed', { uid, message: reply.message });
         if (volumes !== undefined) recorder.event(volumes.pod(), 'Warning', 'FailedUnmount', reply.message);
       }
@@ -70,7 +75,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
 
   function sweep(keep: (uid: string) => boolean): void {
     for (const uid of [...leftovers].sort()) {
-      if (!active.has(uid) && !keep(uid)) tearDown(uid, () => {});
+      if (!active.has(uid) && (ended.has(uid) || !keep(uid))) tearDown(uid, () => {});
     }
     if (listed) return;
     listed = true;
@@ -78,6 +83,8 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
       listed = reply.ok;
       if (!reply.ok) return;
       for (const uid of reply.pods ?? []) leftovers.add(uid);
+      for (const uid of ended) if (!leftovers.has(uid)) ended.delete(uid);
+      knowsLeftovers = true;
       sweep(keep);
     });
   }
