@@ -56,7 +56,10 @@ export function faultText(fault: Fault): string {
     case 'upgrade': return `restart ${fault.order.join(' ')} on the ${fault.to} release, every ${fault.everyMs} ms`;
     case 'roll': return `roll ${fault.order.join(' ')}, every ${fault.everyMs} ms`;
     case 'pause': case 'move': case 'disk-fails': case 'leave': case 'late':
+    case 'shutdown': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
       return `${fault.kind} ${fault.peer}`;
+    case 'pressure': return `pressure ${fault.peer}: short of ${fault.short}`;
+    case 'pod-traffic': return `pod-traffic ${fault.peer} ⇹ ${fault.other ?? 'all'}: drops ${fault.drops}`;
     case 'slow-disk': return `slow-disk ${fault.peer}: up to ${fault.conditions.syncMsMax} ms a sync`;
     case 'slow-leader': return `slow-leader: up to ${fault.conditions.syncMsMax} ms a sync`;
     case 'full-disk': return `full-disk ${fault.peer}: ${fault.roomBytes} bytes are left`;

@@ -9,6 +9,7 @@ import { unsettled } from './check/convergence.ts';
 import type { ConvergenceView, Unsettled } from './check/convergence.ts';
 import type { Violation } from './check/oracle.ts';
 import type { FaultPlan } from './faults/plan.ts';
+import { startAudits } from './world/audits.ts';
 import { startRounds } from './world/rounds.ts';
 import { judgeTwin } from './world/twin.ts';
 import { scheduleCore } from './world/core.ts';
@@ -63,6 +64,9 @@ export interface RunOptions extends WorldOptions {
   readonly twin?: boolean;
 }
 
+/** Names what the audits still miss. */
+type Audited = () => Unsettled | null;
+
 const twinEvery = 16;
 
 export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
@@ -72,10 +76,10 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   injectFaults(world);
   scheduleCore(world);
   startRounds(world);
-  const users = startUsers(world);
+  const audited = startAudits(world), users = startUsers(world);
   const { untilMs = plan.healMs } = options;
   world.run(Math.min(untilMs, plan.healMs));
-  const { settledMs, undecided } = untilMs < plan.healMs ? { settledMs: null, undecided: 0 } : heal(world);
+  const { settledMs, undecided } = untilMs < plan.healMs ? { settledMs: null, undecided: 0 } : heal(world, audited);
   const isWell = settledMs !== null && world.violation() === null && plan.core === undefined;
   const { twin = plan.seed % twinEvery === 0 } = options;
   if (twin && isWell) judgeTwin(world, awaitDesired);
@@ -88,13 +92,13 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
 }
 
 /** From the last fault to the end. `settledMs`: when all was as desired, null if it never was. */
-function heal(world: World): { readonly settledMs: number | null; readonly undecided: number } {
+function heal(world: World, audited: Audited): { readonly settledMs: number | null; readonly undecided: number } {
   const { heap, checker, plan } = world;
   const boundMs = plan.healMs + plan.boundMs;
-  let settledMs = awaitDesired(world, boundMs, viewWithTolerations);
+  let settledMs = awaitDesired(world, boundMs, viewWithTolerations, plan.core === undefined ? audited : undefined);
   // Only the pods that wait out their toleration on a lost node, and what depends on them, get more time.
   if (settledMs !== null && plan.core !== undefined) {
-    settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000);
+    settledMs = awaitDesired(world, boundMs + limits.defaultTolerationSeconds * 1000, viewOf, audited);
   }
   if (settledMs !== null) awaitSilence(world, heap.nowMs() + windDownMs);
   world.run(plan.minutes * 60_000);
@@ -103,11 +107,11 @@ function heal(world: World): { readonly settledMs: number | null; readonly undec
 }
 
 /** Runs until all is as desired, and says when that was; null on a violation, of the bound for one. */
-export function awaitDesired(world: World, untilMs: number, look = viewOf): number | null {
+export function awaitDesired(world: World, untilMs: number, look = viewOf, audited?: Audited): number | null {
   const { heap } = world;
   let missing: Unsettled | null = null;
   while (world.violation() === null && heap.nowMs() < untilMs) {
-    missing = unsettled(look(world)) ?? askedFor(world);
+    missing = unsettled(look(world)) ?? askedFor(world) ?? audited?.() ?? null;
     if (missing === null) return heap.nowMs();
     world.run(Math.min(untilMs, heap.nowMs() + lookEveryMs));
   }

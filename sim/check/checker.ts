@@ -85,6 +85,8 @@ export interface Checker {
   readonly lifecycle: LifecycleOracle;
   /** Rare states that were reached. */
   readonly marks: Marks;
+  /** Replaces the listener that hears of each committed command. */
+  onCommit(listener: (committed: Committed) => void): void;
   /** A machine has come that was not there at the beginning. */
   added(disk: DiskView): void;
   /** A peer starts with what its disk gave back. */
@@ -106,6 +108,13 @@ export interface Checker {
    * it had come to would be known to itself alone.
    */
   died(peer: Observed): void;
+}
+
+export interface Committed {
+  readonly entry: Entry;
+  readonly changes: Applied['changes'];
+  /** A revision that its author had seen. Null unless the leader's actors made it. */
+  readonly seen: number | null;
 }
 
 interface Seen {
@@ -135,6 +144,7 @@ export function createChecker(
   const matching = createMatchingOracle(report, log, diskOf);
   const gossip = createGossipOracle(report, nowMs, readMessage, isLarge(first.length));
   const nameOf = (peer: PeerId): string => diskOf.get(peer)?.name ?? peer;
+  let listener: ((committed: Committed) => void) | null = null;
   let committedMembers: readonly LogMember[] = [];
   const fields = createFieldsOracle(report, nameOf), ownership = createOwnershipOracle(report, history);
   const cleanup = createCleanupOracle(report), evictions = createEvictionsOracle(report);
@@ -200,6 +210,7 @@ export function createChecker(
     endings.applied(command, applied.changes);
     workloads.applied(sight.of(command), history.state, entry, command, applied);
     const seen = command.fence === undefined ? null : sight.of(command);
+    listener?.({ entry, seen, changes: applied.changes });
     lifecycle.applied(history.state, command, seen, applied.changes);
     counts.applied(seen, applied.changes);
     jobs.applied(seen, applied.changes);
@@ -287,6 +298,7 @@ export function createChecker(
 
   return {
     history, containers, clients, watches, gossip, marks, lifecycle,
+    onCommit(next) { listener = next; },
     called(machine, call, state) {
       cleanup.called(machine, call, state);
       endings.called(machine, call, state);

@@ -4,7 +4,7 @@
 
 import { foregroundFinalizer, orphanFinalizer } from '../../cluster/api/verbs/deletion.ts';
 import { endOf } from '../../cluster/objects/job.ts';
-import type { Job } from '../../cluster/objects/job.ts';
+import type { CronJob, Job } from '../../cluster/objects/job.ts';
 import { controllerOf, keyOf, resources, serviceNameLabel } from '../../cluster/objects/objects.ts';
 import type {
   Deployment, EndpointSlice, KubeObject, Node, Pod, ReplicaSet, Service,
@@ -172,7 +172,8 @@ function workloads(view: ConvergenceView, state: State): string | null {
  * that nobody can say has ended.
  */
 function jobs(view: ConvergenceView, state: State): string | null {
-  const cron = list(state, resources.cronJobs).find((each) => !isHeldBack(view, state, each));
+  const cron = list(state, resources.cronJobs)
+    .find((each) => !isHeldBack(view, state, each) && (each as CronJob).spec.suspend !== true);
   if (cron !== undefined) return `cronjob ${cron.metadata.name} goes on, and its owner takes it away`;
   for (const job of list<Job>(state, resources.jobs)) {
     const { name, uid } = job.metadata, isOver = endOf(job) !== null;
@@ -189,6 +190,7 @@ function jobs(view: ConvergenceView, state: State): string | null {
 function isThere(state: State, uid: string): boolean {
   const owners = [
     resources.deployments, resources.replicaSets, resources.services, resources.configMaps, resources.jobs,
+    resources.endpoints,
     setKinds.statefulSets, setKinds.daemonSets, setKinds.replicationControllers,
   ];
   return owners.some((resource) => list(state, resource).some(({ metadata }) => metadata.uid === uid));
@@ -277,7 +279,7 @@ function waitingReason({ status }: Pod): string {
 function services(state: State): string | null {
   for (const service of list<Service>(state, resources.services)) {
     const { selector } = service.spec, { name, namespace = '' } = service.metadata;
-    if (selector === undefined) continue;
+    if (selector === undefined || service.spec.publishNotReadyAddresses === true) continue;
     const wanted = readyAddresses(state, namespace, selector);
     const found = list<EndpointSlice>(state, resources.endpointSlices, namespace)
       .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name)

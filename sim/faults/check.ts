@@ -7,6 +7,8 @@ import { faultClasses } from './plan.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import { noFaults } from '../ports/containers.ts';
+import { schedulerPolicies } from './setup.ts';
+import type { ClusterSetup } from './setup.ts';
 import { userNames } from './users.ts';
 import type { DiskConditions } from '../ports/disk.ts';
 import type { LinkConditions } from '../ports/network/conditions.ts';
@@ -43,7 +45,7 @@ const duration = number(0, minutesMax * 60_000);
 
 // ── the plan ─────────────────────────────────────────────────────────────────────────────────────────────
 
-const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed'];
+const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed', 'setup'];
 
 function planShape(peers: number): Shape<FaultPlan> {
   const peer = integer(1, peers);
@@ -53,6 +55,9 @@ function planShape(peers: number): Shape<FaultPlan> {
     classes: listOf(oneOf(faultClasses)), links: conditions, disks: diskConditions,
     clocks: listOf(clock), logBounds: shaped(boundsShape, 'all'), core: listOf(peer),
     users: listOf(oneOf(userNames)), formed: oneOf([true, false]),
+    setup: shaped<ClusterSetup>({
+      authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),
+    }, 'all'),
     faults: listOf((value, path) => checkFault(value, path, peers)),
   };
 }
@@ -106,7 +111,7 @@ type FaultShapes = {
 };
 
 /** Fields that a plan of an earlier version does not have. */
-const optionalInFault: readonly string[] = ['keeps', 'containers'];
+const optionalInFault: readonly string[] = ['keeps', 'containers', 'other'];
 
 function checkFault(value: unknown, path: string, peers: number): unknown {
   const shapes = faultShapes(peers), { kind } = record(value, path);
@@ -159,7 +164,11 @@ function faultShapes(peers: number): FaultShapes {
     'clock-rate': { peer, driftPpm: drift },
     'runtime': { peer, faults: shaped(faultyRuntime, 'all') },
     'runtime-down': { peer, containers: oneOf(['live', 'die']) },
-    'containers': { peer, oneIn: integer(1, 1_000_000), how: oneOf(['exit', 'lose', 'sandbox']) },
+    'containers': { peer, oneIn: integer(1, 1_000_000), how: oneOf(['exit', 'lose', 'sandbox', 'prune']) },
+    'shutdown': { peer }, 'hung-engine': { peer }, 'hung-volume': { peer },
+    'missing-volumes': { peer }, 'frozen-disk': { peer },
+    'pressure': { peer, short: oneOf(['memory', 'disk', 'pids', 'images']) },
+    'pod-traffic': { peer, other: peer, drops: oneOf(['all', 'large', 'probes']) },
     'late': { peer: integer(2, Math.max(2, peers)) }, 'leave': { peer },
     'replace': { peer, name: oneOf(['same', 'other']) },
   };

@@ -4,6 +4,7 @@
 
 import { createRandom, hash32, hashText } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
+import { drawHostFault } from './draw-host.ts';
 import type { Fault, FaultClass, FaultOf, FaultPlan, LinkName, Timed } from './plan.ts';
 import { driftPpmMax } from '../ports/clock.ts';
 import type { ClockFault } from '../ports/clock.ts';
@@ -21,6 +22,8 @@ const perMinute: Readonly<Record<FaultClass, number>> = {
   'slow-disk': 2, 'disk-fails': 1, 'full-disk': 1, 'rot': 1, 'misdirect': 0.5, 'wipe': 1, 'restore': 1,
   'clocks': 2, 'rates': 2, 'runtime': 2, 'containers': 3, 'late': 1, 'leave': 1, 'replace': 0.5,
   'rough-return': 1, 'upgrade': 3,
+  'outage': 1, 'shutdown': 1, 'pressure': 2, 'engine': 2, 'volumes': 1, 'pod-traffic': 1, 'partial-partition': 1,
+  'frozen-disk': 3,
 };
 
 /** Milliseconds. */
@@ -37,6 +40,9 @@ const durations: Readonly<Record<FaultClass, readonly [number, number]>> = {
   'clocks': [1_000, 60_000], 'rates': [1_000, 60_000], 'runtime': [5_000, 60_000], 'containers': [1, 2],
   'late': [5_000, 60_000], 'leave': [1_000, 40_000], 'replace': [1_000, 40_000],
   'rough-return': [10_000, 30_000], 'upgrade': [5_000, 30_000],
+  'outage': [25_000, 60_000], 'shutdown': [5_000, 40_000], 'pressure': [3_000, 20_000], 'engine': [2_000, 60_000],
+  'volumes': [5_000, 60_000], 'pod-traffic': [20_000, 60_000], 'partial-partition': [20_000, 60_000],
+  'frozen-disk': [500, 40_000],
 };
 
 export function drawClass(seed: number, fault: FaultClass, { peers, fromMs, healMs }: Span): Fault[] {
@@ -155,6 +161,7 @@ function drawFault(random: Random, fault: FaultClass, peers: number, timed: Time
     case 'leave': return { ...timed, kind: 'leave', peer: random.between(Math.min(2, peers), peers) };
     case 'replace':
       return { ...timed, kind: 'replace', peer, name: random.chance(1, 2) ? 'same' : 'other' };
+    default: return drawHostFault(random, fault, peer, peers, timed);
   }
 }
 

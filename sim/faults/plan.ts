@@ -16,6 +16,9 @@ import type { ContainerFaults } from '../ports/containers.ts';
 import type { DiskConditions } from '../ports/disk.ts';
 import type { PartitionDirection } from '../ports/network.ts';
 import type { LinkConditions } from '../ports/network/conditions.ts';
+import type { Shortage } from '../ports/pressure.ts';
+import { drawSetup } from './setup.ts';
+import type { ClusterSetup } from './setup.ts';
 import { userNames } from './users.ts';
 
 export const faultClasses = [
@@ -24,6 +27,7 @@ export const faultClasses = [
   'slow-disk', 'disk-fails', 'full-disk', 'rot', 'misdirect', 'wipe', 'restore',
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
   'rough-return', 'upgrade',
+  'outage', 'shutdown', 'pressure', 'engine', 'volumes', 'pod-traffic', 'partial-partition', 'frozen-disk',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
@@ -33,7 +37,7 @@ export type LinkName = readonly [from: number, to: number];
 export interface Timed { readonly atMs: number; readonly forMs: number }
 
 export type Fault = Timed
-  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault);
+  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault | HostFault);
 
 export type NetworkFault =
   /** Peers in neither group see both: a bridge. */
@@ -83,6 +87,8 @@ export type ProcessFault =
   | { readonly kind: 'crash-leader'; readonly writes: number }
   /** The machines lose power: containers die too. */
   | { readonly kind: 'power'; readonly peers: readonly number[] }
+  /** The peer stops its pods gracefully, and the machine powers off. */
+  | { readonly kind: 'shutdown'; readonly peer: number }
   /** The process stands still; what comes meanwhile waits. */
   | { readonly kind: 'pause'; readonly peer: number }
   /** The machine is moved: its peer is killed, and starts again under another address. */
@@ -132,9 +138,22 @@ export type RuntimeFault =
   | { readonly kind: 'runtime'; readonly peer: number; readonly faults: Partial<ContainerFaults> }
   /** The daemon is down, then up again. `die`: the containers went down with it. */
   | { readonly kind: 'runtime-down'; readonly peer: number; readonly containers?: 'live' | 'die' }
-  /** One in `oneIn` containers exits with code 1, vanishes, or loses its sandbox. */
+  /** One in `oneIn` containers exits with code 1, vanishes, or loses its sandbox. `prune` removes stopped ones. */
   | { readonly kind: 'containers'; readonly peer: number; readonly oneIn: number;
-      readonly how: 'exit' | 'lose' | 'sandbox' };
+      readonly how: 'exit' | 'lose' | 'sandbox' | 'prune' };
+
+export type HostFault =
+  | { readonly kind: 'pressure'; readonly peer: number; readonly short: Shortage }
+  /** The engine accepts calls, but carries them out only when the fault is over. It reports no events meanwhile. */
+  | { readonly kind: 'hung-engine'; readonly peer: number }
+  /** Likewise the volume calls of each pod that sets up an NFS volume. */
+  | { readonly kind: 'hung-volume'; readonly peer: number }
+  /** The disk that holds the claims' directories is not mounted. */
+  | { readonly kind: 'missing-volumes'; readonly peer: number }
+  /** No sync of the log's disk ends before the fault does. */
+  | { readonly kind: 'frozen-disk'; readonly peer: number }
+  /** Pod traffic between two nodes is dropped, or without `other` all that the node forwards. */
+  | { readonly kind: 'pod-traffic'; readonly peer: number; readonly other?: number; readonly drops: 'all' | 'large' | 'probes' };
 
 export type MemberFault =
   /** The machine is switched on for the first time when the fault is over; it begins with the run. */
@@ -172,6 +191,7 @@ export interface FaultPlan {
   readonly users?: readonly string[];
   /** All are members from the beginning: a thousand joins are not what a large run is about. */
   readonly formed?: boolean;
+  readonly setup?: ClusterSetup;
   /** In order of time. */
   readonly faults: readonly Fault[];
 }
@@ -187,12 +207,17 @@ export interface PlanOptions {
 
 /** Of so many runs that may have a class of faults, one has it. */
 const classOneIn = 2;
+/** A node under pressure stays tainted for five minutes, which makes a run three times as long. */
+const rareClasses: Partial<Readonly<Record<FaultClass, number>>> = {
+  'pressure': 5, 'shutdown': 3, 'engine': 3, 'volumes': 3, 'pod-traffic': 3, 'partial-partition': 3, 'frozen-disk': 3,
+};
 /** And a certain user comes in so many of so many. */
 const userShare = [1, 4] as const;
 /** Of two members, none can be spared; one machine alone holds everything, and has no links. */
 const peersMin: Partial<Readonly<Record<FaultClass, number>>> = {
   'leave': 3, 'replace': 3, 'wipe': 3, 'restore': 3, 'rot': 3, 'misdirect': 3,
   'late': 2, 'cut-leader': 3, 'roll': 2, 'move': 2, 'rough-return': 2,
+  'outage': 2, 'pod-traffic': 2, 'partial-partition': 3,
   'partition': 2, 'links': 2, 'gray': 2, 'bandwidth': 2, 'clog': 2, 'flap': 2, 'swizzle': 2,
 };
 /** Faults begin once a cluster can have formed. */
@@ -201,17 +226,17 @@ const quietMs = 4_000;
 export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
   const { peers, minutes, classes: allowed = faultClasses, users = drawUsers(seed) } = options;
   const classes = faultClasses.filter((each) => allowed.includes(each) && peers >= (peersMin[each] ?? 1)
-    && createRandom(hash32(seed, hashText(each), 2)).chance(1, classOneIn));
+    && createRandom(hash32(seed, hashText(each), 2)).chance(1, rareClasses[each] ?? classOneIn));
   const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55));
   const span = { peers, fromMs: quietMs, healMs };
   const faults = classes.flatMap((each) => drawClass(seed, each, span));
-  const stormy = classes.includes('runtime') || classes.includes('containers');
+  const stormy = (['runtime', 'containers', 'pressure'] as const).some((each) => classes.includes(each));
   return {
     version: 1, seed, peers, minutes, healMs,
     // Back-off after crashes and failed pulls takes up to five minutes by itself.
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
-    ...drawCore(seed, peers, classes), ...users === 'all' ? {} : { users },
+    ...drawCore(seed, peers, classes), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users),
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };
 }

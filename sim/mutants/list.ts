@@ -3,6 +3,7 @@
 import { apiMutants } from './api.ts';
 import { controllerMutants } from './controllers.ts';
 import { gossipMutants } from './gossip.ts';
+import { guaranteeMutants } from './guarantees.ts';
 import type { Mutant } from './mutant.ts';
 import { networkMutants } from './network.ts';
 import { raftMutants } from './raft.ts';
@@ -13,7 +14,7 @@ import { upgradeMutants } from './upgrade.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
-  ...workloadMutants, ...retryMutants, ...upgradeMutants,
+  ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -13,7 +13,7 @@ import { unreachable } from '../../cluster/assert.ts';
 import { limits } from '../../cluster/limits.ts';
 import type {
   ContainerFact, ContainerResources, ContainersEvent, ContainersPort, ContainerSpec, RuntimeCall, RuntimeFailure,
-  SandboxFact, SandboxSpec,
+  ImageFact, SandboxFact, SandboxSpec,
 } from '../../cluster/ports.ts';
 import { behaviourOf } from './containers/behaviour.ts';
 import { createSimFlows } from './containers/flows.ts';
@@ -59,6 +59,8 @@ export interface SimHostOptions {
   /** Draws pod addresses from the pod network instead. Null if it has none to give. */
   readonly podAddress?: (inUse: ReadonlySet<string>) => string | null;
   readonly faults?: Partial<ContainerFaults>;
+  /** The images that it starts with, and when each was last used. */
+  readonly images?: ReadonlyMap<string, number>;
   /** Replace the behaviour that a container's environment describes, and the drawn time of a pull. */
   readonly behaviourOf?: typeof behaviourOf;
   readonly pullMs?: (image: string, cached: boolean) => number;
@@ -83,6 +85,12 @@ export interface SimHost {
   setFaults(faults: Partial<ContainerFaults>): void;
   /** The runtime's daemon stops or starts answering; containers go on. */
   setUp(up: boolean): void;
+  /** The daemon hangs without a word. Returns a function that wakes it. */
+  hang(): () => void;
+  images(): readonly ImageFact[];
+  usageOf(container: string): { readonly memoryBytes: number; readonly diskBytes: number } | undefined;
+  /** It has been sent SIGTERM. */
+  isStopping(container: string): boolean;
   /** The lines that a container has printed. */
   output(container: string): readonly string[];
   /** Ends a running container now. False if there is no such running container. */
@@ -135,7 +143,11 @@ export function createSimHost(options: SimHostOptions): SimHost {
   const { draw, strikes } = createFates(options.random.u32());
   const sandboxes = new Map<string, SimSandbox>();
   const containers = new Map<string, SimContainer>();
-  const images = new Map<string, number>();
+  const images = new Map<string, number>(options.images);
+  /** Calls and events that wait for a hung daemon. */
+  const held: (() => void)[] = [];
+  let hangs = 0;
+  const whenAwake = (work: () => void): void => (hangs > 0 ? void held.push(work) : work());
   let faults: ContainerFaults = { ...noFaults, ...options.faults };
   let up = true;
   let deliver: ((event: ContainersEvent) => void) | null = null;
@@ -149,7 +161,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
     const to = deliver;
     if (to === null || !up) return;
     if ('container' in event && strikes('event', event.container.id, faults.eventsLost)) return;
-    schedule(1, () => { if (deliver === to) to(event); });
+    schedule(1, () => whenAwake(() => { if (deliver === to) to(event); }));
   }
 
   /** Whoever reads along looks again. */
@@ -176,10 +188,10 @@ export function createSimHost(options: SimHostOptions): SimHost {
       else from({ type: 'runtime-failed', op, failure: result.failure });
     };
     const delay = 1 + draw('delay', op, faults.callMsMax), boot = boots;
-    schedule(delay, () => {
+    schedule(delay, () => whenAwake(() => {
       if (up && boot === boots) perform(runtimeCall, answer);
       else answer({ failure: { reason: 'RuntimeUnavailable', message: silence, retry: true } });
-    });
+    }));
   }
 
   function perform(runtimeCall: RuntimeCall, answer: Answer): void {
@@ -206,7 +218,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
       case 'list': return answer({ done: { value: '', list: inspect() } });
       case 'usage': {
         const running = [...containers.values()].filter(({ state }) => state === 'running');
-        return answer({ done: { value: '', usage: usageOf(running, wallMs()) } });
+        return answer({ done: { value: '', usage: usageOf(running, wallMs(), runtimeCall.detailed) } });
       }
       case 'update-container': return update(runtimeCall.id, runtimeCall.resources, answer);
       case 'list-images': return answer({ done: { value: '', images: imageFacts(images) } });
@@ -436,6 +448,16 @@ export function createSimHost(options: SimHostOptions): SimHost {
     output: (id) => (containers.get(id)?.output ?? []).map(({ line }) => line),
     setFaults(next) { faults = { ...noFaults, ...next }; },
     setUp,
+    hang() {
+      hangs += 1;
+      return () => {
+        hangs -= 1;
+        if (hangs === 0) for (const work of held.splice(0)) work();
+      };
+    },
+    images: () => imageFacts(images),
+    usageOf: (id) => containers.get(id)?.behaviour,
+    isStopping: (id) => (containers.get(id)?.killAtMs ?? Infinity) < Infinity,
     exit,
     lose,
     loseSandbox: (id) => sandboxes.delete(id),
@@ -453,7 +475,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
     },
     probe(request, done) {
       const from = deliver;
-      const { afterMs, result } = answerProbe(containers.get(request.container), request, wallMs(), up);
+      const { afterMs, result } = answerProbe(containers.get(request.container), request, wallMs(), up && hangs === 0);
       schedule(afterMs, () => { if (deliver === from) done(result); });
     },
     attach,

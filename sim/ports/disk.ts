@@ -58,6 +58,8 @@ export interface SimDisk {
   /** Copies what is synced. The result puts the copy back while the disk is closed; false if it was wiped since. */
   backUp(): () => boolean;
   setConditions(conditions: DiskConditions): void;
+  /** A sync that begins before this time ends no sooner. */
+  freezeUntil(ms: number): void;
   /** Everything is gone, as when the machine is replaced. Only while closed. */
   wipe(): void;
   /** What is on stable storage now; for checkers, which must not change it. */
@@ -87,7 +89,7 @@ export function createDisk(
   let failure: string | null = null, failed = false, room: number | null = null;
   /** How much of what is pending a crash may find written after a failure. */
   let failedKeepsMax = 0;
-  let syncs = 0, writes = 0, crashes = 0, incarnation = 0, wipes = 0;
+  let syncs = 0, writes = 0, crashes = 0, incarnation = 0, wipes = 0, frozenUntilMs = 0;
   const spoiling = createSpoiling(() => log);
 
   function change(apply: () => void, bytes = recordBytes): void {
@@ -128,7 +130,7 @@ export function createDisk(
     const { syncMsMin, syncMsMax } = conditions;
     const share = (hash32(seed, incarnation, syncs) % 1_000) / 1_000;
     const ms = syncMsMin + (syncMsMax - syncMsMin) * share;
-    task = scheduler.at(scheduler.nowMs() + ms, () => endSync(batch));
+    task = scheduler.at(Math.max(scheduler.nowMs(), frozenUntilMs) + ms, () => endSync(batch));
   }
   function endSync(batch: number): void {
     task = null;
@@ -258,6 +260,7 @@ export function createDisk(
         return true;
       };
     },
+    freezeUntil(ms) { frozenUntilMs = Math.max(frozenUntilMs, ms); },
     setConditions(next) { conditions = next; },
     wipe() {
       assert(deliver === null, 'a disk is wiped while it is in use');

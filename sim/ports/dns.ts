@@ -5,8 +5,8 @@ import type { HostEvent } from '../../cluster/ports/host.ts';
 
 export interface SimDns {
   readonly port: DnsPort;
-  /** Returns false if the port is closed. */
-  query(question: DnsQuestion, answered: (answer: DnsAnswer) => void): boolean;
+  /** Returns false if the port is closed. `client` is the address that asks. */
+  query(question: DnsQuestion, answered: (answer: DnsAnswer) => void, client?: string): boolean;
 }
 
 const hostFiles = { resolvConf: 'nameserver 192.0.2.53\n', hosts: '127.0.0.1\tlocalhost\n' };
@@ -25,11 +25,11 @@ export function createSimDns(address: string, deliver: (event: HostEvent<'dns'>)
         pending.delete(id);
       },
     },
-    query(question, answered) {
+    query(question, answered, client) {
       if (!isOpen) return false;
       lastId += 1;
       pending.set(lastId, answered);
-      deliver({ type: 'host', port: 'dns', event: { id: lastId, question } });
+      deliver({ type: 'host', port: 'dns', event: { id: lastId, question, ...client !== undefined && { client } } });
       return true;
     },
   };

@@ -18,12 +18,14 @@ export type SimServer = (request: OutboundRequest) => {
 } | null;
 
 /** Servers by `host:port`, shared by all machines of a world. */
-export type SimServers = ReadonlyMap<string, {
+export type SimServers = ReadonlyMap<string, SimServerEntry>;
+
+export interface SimServerEntry {
   readonly serve: SimServer;
   /** The bundle by which its certificate is trusted, and the name in it. */
   readonly caBundle: string;
   readonly serverName: string;
-}>;
+}
 
 export interface OutboundFaults {
   readonly latencyMsMax: number;

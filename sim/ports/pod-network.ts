@@ -19,10 +19,13 @@ export interface SimPodNetwork {
 /** Has room for 16,384 nodes. */
 export const simNetworkConfig = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' });
 
-export function createSimPodNetwork(): SimPodNetwork {
+/** A node on a real host serves DNS on its bridge, and reports the ports that the host's programs listen on. */
+const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6005/TCP'] };
+
+export function createSimPodNetwork(hasHost = false): SimPodNetwork {
   let plan: NetworkPlan | null = null, next = 0;
   return {
-    port: { configure(given) { plan = given; } },
+    port: { configure(given) { plan = given; }, ...hasHost && onRealHost },
     plan: () => plan,
     allocate(inUse) {
       const subnet = plan?.self?.subnet;

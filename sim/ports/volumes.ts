@@ -17,6 +17,7 @@ export interface SimStorageOptions {
   readonly schedule: (ms: number, work: () => void) => void;
   readonly random: Random;
   readonly faults: () => VolumeFaults;
+  readonly writesEtcFiles?: boolean;
   /** Told of each call as it takes effect. */
   readonly observe?: (call: VolumeCall) => void;
 }
@@ -28,14 +29,20 @@ export interface SimStorage {
   readonly files: Map<string, string | null>;
   pods(): readonly string[];
   powerOff(): void;
+  /**
+   * The NFS server stops answering, which blocks the calls of each pod that mounts it. Returns a function that ends
+   * this.
+   */
+  hang(): () => void;
 }
 
 const latencyMs = 2;
 
-export function createSimStorage({ schedule, random, faults, observe }: SimStorageOptions): SimStorage {
+export function createSimStorage({ schedule, random, faults, observe, writesEtcFiles }: SimStorageOptions): SimStorage {
   const files = new Map<string, string | null>();
   const pods = new Set<string>();
-  let runs = 0;
+  let runs = 0, hangs = 0;
+  const blocked: { readonly pod: string; finish(): void }[] = [];
 
   const within = (root: string): string[] => [...files.keys()].filter((path) => `${path}/`.startsWith(`${root}/`));
   const bytesIn = (root: string): number => within(root).reduce((sum, path) => sum + (files.get(path)?.length ?? 0), 0);
@@ -121,19 +128,32 @@ export function createSimStorage({ schedule, random, faults, observe }: SimStora
     files,
     pods: () => [...pods].sort(),
     powerOff: () => void remove('/memory'),
+    hang() {
+      hangs += 1;
+      return () => {
+        hangs -= 1;
+        if (hangs === 0) for (const { finish } of blocked.splice(0)) finish();
+      };
+    },
     open(deliver) {
       runs += 1;
       const run = runs;
       const queue: { op: string; call: VolumeCall }[] = [];
       return {
-        skipsEtcFiles: true,
+        skipsEtcFiles: writesEtcFiles !== true,
         call(op, call) {
           queue.push({ op, call });
           // Each timer takes the oldest call, which keeps the order when the delay changes.
           schedule(latencyMs + faults().delayMs, () => {
             const next = queue.shift();
             if (next === undefined || run !== runs) return;
-            deliver({ type: 'host', port: 'volumes', op: next.op, event: attempt(next.call) });
+            const finish = (): void => {
+              if (run === runs) deliver({ type: 'host', port: 'volumes', op: next.op, event: attempt(next.call) });
+            };
+            const pod = 'pod' in next.call ? next.call.pod : '';
+            const hits = hangs > 0 && next.call.call === 'set-up' && next.call.source.kind === 'nfs';
+            if (hits || blocked.some((each) => each.pod === pod)) blocked.push({ pod, finish });
+            else finish();
           });
         },
       };

@@ -6,6 +6,7 @@ import { fenceAnnotation } from '../../cluster/objects/fencing.ts';
 import { attempting } from './client.ts';
 import type { Call, UserClient, UserOptions } from './client.ts';
 import { pick } from './pick.ts';
+import { environment } from './project.ts';
 
 const sets = '/apis/apps/v1/namespaces/default/statefulsets';
 const core = '/api/v1/namespaces/default';
@@ -21,10 +22,17 @@ export function startDatabase(client: UserClient, options: UserOptions): void {
   const retention = (): object =>
     ({ whenDeleted: pick(random, ['Retain', 'Delete']), whenScaled: pick(random, ['Retain', 'Delete']) });
 
+  const strategy = (): object => (random.chance(1, 5) ? { type: 'OnDelete', rollingUpdate: null }
+    : {
+      type: 'RollingUpdate', rollingUpdate: { partition: random.below(2), maxUnavailable: pick(random, [1, 2, '50%']) },
+    });
+
   function template(name: SetName): object {
     const version = random.between(1, 3);
     const container = {
-      name: 'db', image: `shoal/db:${version}`, env: [{ name: 'SIM_IGNORE_TERM', value: '1' }],
+      name: 'db', image: `shoal/db:${version}`,
+      env: environment({ SIM_IGNORE_TERM: 1, SIM_SERVES_AFTER_MS: version * 700 }),
+      readinessProbe: { tcpSocket: { port: 5432 } },
       volumeMounts: storageClasses[name] === null ? [] : [{ name: 'data', mountPath: '/data' }],
     };
     // A short toleration gets pods evicted while they still run behind a partition.
@@ -42,7 +50,7 @@ export function startDatabase(client: UserClient, options: UserOptions): void {
       replicas: random.between(1, replicasMax),
       podManagementPolicy: pick(random, ['OrderedReady', 'Parallel']),
       persistentVolumeClaimRetentionPolicy: retention(),
-      revisionHistoryLimit: 1,
+      revisionHistoryLimit: 1, serviceName: 'db', minReadySeconds: pick(random, [0, 0, 3]),
       selector: { matchLabels: { database: name } },
       template: template(name),
       volumeClaimTemplates: storageClassName === null ? [] : [{ metadata: { name: 'data' }, spec: claim }],
@@ -57,7 +65,9 @@ export function startDatabase(client: UserClient, options: UserOptions): void {
     return pick<Call>(random, [
       patch({ replicas: random.between(0, replicasMax) }),
       patch({ replicas: replicasMax, persistentVolumeClaimRetentionPolicy: retention() }),
-      patch({ template: template(name), updateStrategy: { rollingUpdate: { partition: random.below(2) } } }),
+      patch({ template: template(name), updateStrategy: strategy() }),
+      patch({ template: template(name), updateStrategy: strategy(), replicas: replicasMax }),
+      patch({ ordinals: { start: random.below(2) } }),
       { method: 'DELETE', path: `${core}/pods/${pod}` },
       { method: 'DELETE', path: `${core}/persistentvolumeclaims/data-${pod}` },
       { method: 'DELETE', path: `${sets}/${name}`, query: `propagationPolicy=${propagation}` },

@@ -30,7 +30,7 @@ import { startHistorian } from './historian.ts';
 import { startImporter } from './importer.ts';
 import { startJobber } from './jobber.ts';
 import { startLodger } from './lodger.ts';
-import { userNames } from '../faults/users.ts';
+import { earlierUserNames, userNames } from '../faults/users.ts';
 import { startNotable } from './notable.ts';
 import { startOperator } from './operator.ts';
 import { startPlacer } from './placer.ts';
@@ -44,6 +44,20 @@ import { startRival } from './rival.ts';
 import { startTenant } from './tenant.ts';
 import { startTicker } from './ticker.ts';
 import { startWatcher } from './watcher.ts';
+import { startClaimant } from './claimant.ts';
+import { startDispatcher } from './dispatcher.ts';
+import { startElector } from './elector.ts';
+import { startExtender } from './extender.ts';
+import { startMonitor } from './monitor.ts';
+import { startMounter } from './mounter.ts';
+import { startNetworker } from './networker.ts';
+import { startPlanner } from './planner.ts';
+import { startResizer } from './resizer.ts';
+import { startScaler } from './scaler.ts';
+import { startSigner } from './signer.ts';
+import { startSingleton } from './singleton.ts';
+import { startTinkerer } from './tinkerer.ts';
+import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../world/world.ts';
 
@@ -78,11 +92,11 @@ const watched: readonly Omit<WatcherOptions, 'oracle'>[] = [
 /** Starts the users that the world's plan names, all if it names none, and says which. */
 export function startUsers(world: World): readonly string[] {
   const { plan, heap, checker } = world;
-  const started: string[] = [];
+  const started: string[] = [], wanted = plan.users ?? (plan.setup === undefined ? earlierUserNames : userNames);
   // Each draws from a generator of its own, so that leaving one out moves no other.
   const user = (name: string, start: (client: UserClient) => void): void => {
     assert(userNames.includes(name), `${name} is not among the names of users`);
-    if (plan.users !== undefined && !plan.users.includes(name)) return;
+    if (!wanted.includes(name)) return;
     started.push(name);
     start(createUserClient(world, name, createRandom(hash32(plan.seed, hashText(name)))));
   };
@@ -152,6 +166,20 @@ export function startUsers(world: World): readonly string[] {
   const watching = { nodes, history: checker.history, report: world.report };
   if (nodes.length > 1) user('operator', (client) => startOperator(client, { ...watching, ...during }));
   user('placer', (client) => startPlacer(client, { nodes, ...during }));
+  user('singleton', (client) => startSingleton(client, during));
+  user('scaler', (client) => startScaler(client, world, during));
+  user('dispatcher', (client) => startDispatcher(client, during));
+  user('mounter', (client) => startMounter(client, during));
+  user('claimant', (client) => startClaimant(client, nodes, during));
+  user('networker', (client) => startNetworker(client, world, during));
+  user('resizer', (client) => startResizer(client, nodes, during));
+  user('planner', (client) => startPlanner(client, during));
+  user('tinkerer', (client) => startTinkerer(client, nodes, during));
+  user('monitor', (client) => startMonitor(client, world, during));
+  user('extender', (client) => startExtender(client, during));
+  user('signer', (client) => startSigner(client, during));
+  user('tuner', (client) => startTuner(client, nodes, during));
+  user('elector', (client) => startElector(client, world, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

@@ -6,6 +6,7 @@
 import { unreachable } from '../../cluster/assert.ts';
 import { hash32 } from '../../cluster/random.ts';
 import type { Fault, FaultOf } from '../faults/plan.ts';
+import { harmHost, restoreVolumes } from './host-faults.ts';
 import { bringBack, takeOut } from './leaving.ts';
 import { changesOf } from './links.ts';
 import { destroy, leaderOf, mayLeave, misdirect, replace, rot, seeItIn, wipe } from './losing.ts';
@@ -88,6 +89,9 @@ function begin(world: World, fault: Fault): End {
     case 'clock-jump': return setClock(world, fault);
     case 'clock-rate': return setRate(world, fault);
     case 'runtime': case 'runtime-down': case 'containers': return harmRuntime(world, fault);
+    case 'pressure': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
+    case 'pod-traffic': return harmHost(world, fault);
+    case 'shutdown': return shutDown(world, fault.peer);
     case 'late': return hold(world, fault.peer);
     case 'leave': {
       const machine = world.machine(fault.peer);
@@ -95,8 +99,12 @@ function begin(world: World, fault: Fault): End {
       takeOut(world, machine);
       return () => { if (world.machine(fault.peer) === machine) bringBack(world, fault.peer); };
     }
-    case 'replace':
-      return destroy(world, fault.peer) ? () => replace(world, fault, () => world.layLinks()) : nothing;
+    case 'replace': {
+      const old = world.machine(fault.peer);
+      if (!destroy(world, fault.peer)) return nothing;
+      if (world.plan.healMs > 0) restoreVolumes(world, old);
+      return () => replace(world, fault, () => world.layLinks());
+    }
     default: return unreachable(fault);
   }
 }
@@ -222,6 +230,23 @@ function roll(world: World, fault: FaultOf<'roll' | 'upgrade'>): End {
     isOver = true;
     for (const release of down) release();
     down.clear();
+  };
+}
+
+/** The power goes once the peer has stopped, or just before the machine starts again. */
+function shutDown(world: World, peer: number): End {
+  const { heap } = world, machine = world.machine(peer), release = hold(world, peer);
+  let isOff = false;
+  const powerOff = (): void => {
+    if (!isOff && world.machine(peer) === machine) world.crash(peer, true);
+    isOff = true;
+  };
+  const look = (): void => (machine.life === null || isOff ? powerOff() : void heap.at(heap.nowMs() + 500, look));
+  world.retire(peer, { ordinaryMs: 20_000, criticalMs: 10_000 });
+  look();
+  return () => {
+    powerOff();
+    release();
   };
 }
 
@@ -351,6 +376,11 @@ function harmRuntime(world: World, fault: FaultOf<'runtime' | 'runtime-down' | '
 function harmContainers(world: World, { peer, oneIn, how }: FaultOf<'containers'>): void {
   const { host } = world.machine(peer);
   const { sandboxes, containers } = host.inspect();
+  if (how === 'prune') {
+    for (const { id, state } of containers) if (state !== 'running') host.lose(id);
+    for (const { id, running } of sandboxes) if (!running) host.loseSandbox(id);
+    return;
+  }
   if (how === 'sandbox') {
     sandboxes.forEach(({ id }, n) => { if (n % oneIn === 0) host.killSandbox(id); });
     return;

@@ -36,6 +36,11 @@ import type { SimNetwork } from '../ports/network.ts';
 import type { SimPaths } from '../ports/paths.ts';
 import type { SimTrace } from '../ports/trace.ts';
 import { createSimOutbound } from '../ports/outbound.ts';
+import type { SimServerEntry } from '../ports/outbound.ts';
+import { createSimPressure } from '../ports/pressure.ts';
+import type { SimPressure } from '../ports/pressure.ts';
+import type { Observer } from './observer.ts';
+import { oldImages, withSetup } from './setup.ts';
 import { unreadyBackend } from '../check/network/pod-network.ts';
 import type { Report } from '../check/oracle.ts';
 import { createSimPodNetwork, simNetworkConfig } from '../ports/pod-network.ts';
@@ -70,6 +75,7 @@ export interface Machine {
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly storage: SimStorage;
+  readonly pressure: SimPressure;
   readonly watchdog: SimWatchdog;
   readonly traffic: SimTraffic;
   readonly podNetwork: SimPodNetwork;
@@ -142,6 +148,8 @@ export interface MachineWorld {
   readonly trace: SimTrace;
   readonly checker: () => Checker;
   readonly report?: Report;
+  readonly observer?: () => Observer | null;
+  readonly servers: Map<string, SimServerEntry>;
   readonly levels?: LevelCheck;
   readonly canary: Canary | null;
   readonly witness: Witness | null;
@@ -160,9 +168,6 @@ export const machineCapacity = { cpuMilli: 2_000, memoryBytes: 4 * 1024 ** 3, po
 const token = { id: 'simula', secret: 'abcdefghijklmnop' } as const;
 /** Long after any skewed clock. */
 const tokenExpiryMs = Date.UTC(2100, 0, 1);
-
-/** No workload of the simulator has webhooks yet. */
-const noServers = new Map<string, never>();
 
 /** More than any machine starts. */
 const runsPerMachine = 1_000_000;
@@ -193,13 +198,16 @@ export function createMachine(
       observe(what, container, ip) {
         const { containers, history, lifecycle } = world.checker();
         lifecycle.happened(what, container, ip);
+        world.observer?.()?.container(machine, what, container);
         if (what === 'started') containers.started(name, container, history.state);
         else if (what === 'ended') containers.ended(name, container);
         else containers.lost(container);
       },
+      ...plan.setup && { images: oldImages },
       ...world.nodes?.[number - 1]?.host,
     }),
-    podNetwork: createSimPodNetwork(),
+    pressure: createSimPressure(scheduler, (container) => machine.host.usageOf(container)?.diskBytes ?? 0),
+    podNetwork: createSimPodNetwork(plan.setup !== undefined),
     watchdog: createSimWatchdog(scheduler, () => machine.host, () => driftOf(machine, plan)),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
@@ -210,16 +218,19 @@ export function createMachine(
 }
 
 /** A `runtime` fault slows and fails the node's volume operations as it does the creation of containers. */
-function storageOf({ scheduler, checker, report }: MachineWorld, machine: () => Machine, seed: number): SimStorage {
+function storageOf(
+  { scheduler, checker, report, observer, plan }: MachineWorld, machine: () => Machine, seed: number,
+): SimStorage {
   const random = createRandom(hash32(seed, 0x766f));
   return createSimStorage({
-    random,
+    random, writesEtcFiles: plan.setup?.etcFiles === true,
     schedule: (ms, work) => { scheduler.at(scheduler.nowMs() + ms, work); },
     faults() {
       const { createFails = 0, callMsMax = 0 } = machine().settings.findLast((one) => one.kind === 'runtime')?.faults ?? {};
       return { failure: createFails, delayMs: random.between(0, Math.floor(callMsMax)) };
     },
     observe(call) {
+      observer?.()?.volumeCall(machine(), call);
       if (report === undefined) return;
       const { name, host } = machine();
       checkVolumeCall(call, { name, containers: () => host.inspect().containers, state: () => checker().history.state }, report);
@@ -262,15 +273,18 @@ export function boot(world: MachineWorld, machine: Machine): void {
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),
     disk: recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
-    outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), noServers, deliver),
+    outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), world.servers, deliver),
     volumes: machine.storage.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),
+    ...plan.setup && { pressure: machine.pressure.open(run, deliver) },
     once: world.once,
     probes: {
       run(op, request) {
         world.checker().lifecycle.probed(request, null);
+        world.observer?.()?.probed(machine, request, null);
         machine.host.probe(request, (event) => {
           world.checker().lifecycle.probed(request, event);
+          world.observer?.()?.probed(machine, request, event);
           deliver({ type: 'host', port: 'probes', op, event });
         });
       },
@@ -282,7 +296,10 @@ export function boot(world: MachineWorld, machine: Machine): void {
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse);
-  const config = { ...configOf(machine, plan, () => world.doorOf(machine)), ...world.nodes?.[number - 1]?.config };
+  const config = {
+    ...withSetup(configOf(machine, plan, () => world.doorOf(machine)), plan, number),
+    ...world.nodes?.[number - 1]?.config,
+  };
   life.peer = createPeer(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);
@@ -388,6 +405,7 @@ function called(port: ContainersPort, world: MachineWorld, machine: Machine): Co
       if (call.call === 'start-container' && machine.life?.peer.phase() === 'following') {
         world.checker().containers.resumes(machine.name, call.id, machine.life.peer.state());
       }
+      world.observer?.()?.runtimeCall(machine, call);
       port.call(op, call);
     },
   };

@@ -10,9 +10,10 @@ import type {
   Deployment, EndpointSlice, KubeObject, Namespace, Pod, ReplicaSet, Service,
 } from '../../cluster/objects/types.ts';
 import { canonicalText } from '../../cluster/canonical.ts';
-import { everything, list } from '../../cluster/state/query.ts';
-import { splitKey } from '../../cluster/ids.ts';
+import { everything, get, list } from '../../cluster/state/query.ts';
+import { objectKey, splitKey } from '../../cluster/ids.ts';
 import type { State } from '../../cluster/state/state.ts';
+import { lifetimeLabel } from '../check/audits/scratch.ts';
 import type { FaultPlan } from '../faults/plan.ts';
 import { trueClock } from '../ports/clock.ts';
 import { createWorld } from './world.ts';
@@ -59,7 +60,7 @@ interface Asked { readonly path: string; readonly body: unknown }
 function desiredIn(state: State): readonly Asked[] {
   const some = <T extends KubeObject>(
     kind: Parameters<typeof list>[1], path: (namespace: string) => string, wanted: (object: T) => boolean,
-  ): Asked[] => list<T>(state, kind).filter(wanted).map((object) =>
+  ): Asked[] => list<T>(state, kind).filter((object) => isCompared(state, object) && wanted(object)).map((object) =>
     ({ path: path(object.metadata.namespace ?? ''), body: asFirstAsked(object) }));
   const api = (namespace: string, plural: string): string => `/api/v1/namespaces/${namespace}/${plural}`;
   const apps = (namespace: string, plural: string): string =>
@@ -75,6 +76,9 @@ function desiredIn(state: State): readonly Asked[] {
 
 const isOfUsers = ({ metadata: { name } }: KubeObject): boolean =>
   name !== 'default' && !name.startsWith('kube-');
+/** The audits judge the namespaces that users label as their own, whose contents can't be copied so simply. */
+const isCompared = (state: State, { metadata: { name, namespace = name } }: KubeObject): boolean =>
+  get(state, objectKey(resources.namespaces, '', namespace))?.metadata.labels?.[lifetimeLabel] === undefined;
 const isFree = (object: KubeObject): boolean => controllerOf(object) === null;
 
 /** Without what the cluster has given it. */
@@ -118,8 +122,9 @@ function ask(twin: World, n: number, { path, body }: Asked, done: () => void): v
 /** By what it is of: one line. */
 export function endOf(state: State): ReadonlyMap<string, string> {
   const lines = new Map<string, string>();
-  const note = (kind: string, { metadata: { name, namespace = '' } }: KubeObject, fields: unknown): void => {
-    lines.set(`${kind} ${namespace}/${name}`, canonicalText(fields));
+  const note = (kind: string, object: KubeObject, fields: unknown): void => {
+    const { name, namespace = '' } = object.metadata;
+    if (isCompared(state, object)) lines.set(`${kind} ${namespace}/${name}`, canonicalText(fields));
   };
   for (const one of list<Namespace>(state, resources.namespaces)) {
     note('namespace', one, { phase: one.status?.phase, has: belongings(state, one.metadata.name) });

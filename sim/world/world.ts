@@ -6,6 +6,7 @@ import { assert } from '../../cluster/assert.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
+import type { ShutdownGrace } from '../../actors/agents/shutdown.ts';
 import { toldReason } from '../../actors/peer.ts';
 import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
@@ -34,8 +35,10 @@ import type { SimNetwork } from '../ports/network.ts';
 import { createOnce } from '../ports/once.ts';
 import { createTrace } from '../ports/trace.ts';
 import type { Note, SimTrace } from '../ports/trace.ts';
+import type { Observer } from './observer.ts';
 import type { Witness } from './witness.ts';
 import { createLevelCheck } from '../check/log/levels.ts';
+import { isWaived } from './waivers.ts';
 import { releases } from './upgrade.ts';
 
 export interface World {
@@ -58,8 +61,15 @@ export interface World {
   start(number: number): void;
   /** Kills the process; with `power`, the machine's containers too. */
   crash(number: number, power?: boolean): void;
-  /** Tells the process to stop, in good order; it starts again once no fault keeps it down. */
-  retire(number: number): void;
+  /**
+   * Tells the process to stop, in good order; it starts again once no fault keeps it down. With `grace`, it stops its
+   * pods first.
+   */
+  retire(number: number, grace?: ShutdownGrace): void;
+  /** Replaces the observer. */
+  observe(observer: Observer): void;
+  /** Servers that peers can call, by `host:port`. */
+  readonly servers: MachineWorld['servers'];
   pause(number: number): void;
   resume(number: number): void;
   /** A user's request; the answer to `close` it is of no use once it has ended. */
@@ -98,10 +108,12 @@ const spoilAtMs = 20_000;
 export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World {
   const heap = createHeap();
   const witness = options.witness ?? null;
+  let observer: Observer | null = null;
   const network = createNetwork(heap, plan.seed, plan.links, witness);
   const paths = createSimPaths(heap, network.passes);
   const trace = createTrace(heap.nowMs, (note) => {
     checker.noted(note);
+    observer?.noted(note);
     options.onNote?.(note);
   }, witness === null ? null : (peer, id, state) => witness.actor(peer, id, state));
   const hash = createRollingHash();
@@ -109,12 +121,13 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   let spoiled = options.canary !== 'spoil-state';
 
   const report: Report = (oracle, message) => {
+    if (isWaived(oracle, plan, heap.nowMs())) return;
     violation ??= { oracle, message, atMs: heap.nowMs(), event: events };
   };
   const once = createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
   const inner: MachineWorld = {
-    report, levels, paths,
+    report, levels, paths, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -150,6 +163,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   function carryThrough(at: Machine, life: Life, work: () => void): void {
     at.fuse.begin();
     guarded(at, work);
+    observer?.handled(at, life);
     if (life.release !== undefined && life.member) levels.ran(at.id, life.release, life.peer.state());
     const observed = { id: at.id, name: at.name, log: life.peer.log, state: life.peer.state };
     if (at.fuse.blown) {
@@ -219,9 +233,12 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       halt(inner, one);
       if (power) for (const part of [one.host, one.storage, one.traffic, one.podNetwork]) part.powerOff();
     },
-    retire(number) {
+    observe(next) { observer = next; },
+    servers: inner.servers,
+    retire(number, grace) {
       const { life } = machine(number);
-      if (life !== null && !life.paused) carryThrough(machine(number), life, () => life.peer.retire());
+      if (life === null || life.paused) return;
+      carryThrough(machine(number), life, () => (grace === undefined ? life.peer.retire() : life.peer.shutDown(grace)));
     },
     pause(number) {
       const { life } = machine(number);

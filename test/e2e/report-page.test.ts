@@ -19,6 +19,7 @@ import { drawPlan } from '../../sim/faults/plan.ts';
 import type { FaultPlan } from '../../sim/faults/plan.ts';
 import { mainFile } from '../../sim/mutants/launch.ts';
 import { runPlan } from '../../sim/run.ts';
+import { earlierUserNames } from '../../sim/faults/users.ts';
 
 const browserPath = ['chromium', 'chromium-browser', 'google-chrome'].map((name) => `/usr/bin/${name}`)
   .find(existsSync);
@@ -28,7 +29,7 @@ const artefact = join(dir, 'failure.json'), file = join(dir, 'page.html');
 
 /** Two of five peers come back too late for a bound that is too short for anything: the run fails, surely. */
 const plan: FaultPlan = {
-  ...drawPlan(7, { peers: 5, minutes: 1, classes: [], users: 'all' }), healMs: 20_000, boundMs: 400, core: undefined,
+  ...drawPlan(7, { peers: 5, minutes: 1, classes: [], users: earlierUserNames }), healMs: 20_000, boundMs: 400, core: undefined,
   faults: [
     { kind: 'partition', a: [1], b: [2, 3, 4, 5], direction: 'both', atMs: 8_000, forMs: 5_000 },
     { kind: 'pause', peer: 3, atMs: 9_000, forMs: 1_500 },

@@ -51,11 +51,11 @@ test('each class is on in some runs and off in others, and every kind and shape 
   const plans = seeds.map((seed) => drawPlan(seed, options));
   for (const one of faultClasses) {
     const on = plans.filter(({ classes }) => classes.includes(one)).length;
-    assert.ok(on > 60 && on < 140, `${one} is on in ${on} of 200 runs`);
+    assert.ok(on > 20 && on < 140, `${one} is on in ${on} of 200 runs`);
   }
   const faults = plans.flatMap((plan) => plan.faults);
   const kinds = new Set(faults.map(({ kind }) => kind));
-  assert.is(kinds.size, 33, [...kinds].join());
+  assert.is(kinds.size, 40, [...kinds].join());
   const some = (what: string, is: (fault: Fault) => boolean): void => assert.ok(faults.some(is), what);
   for (const delay of ['constant', 'uniform', 'exponential', 'heavy-tail'] as const) {
     some(delay, (fault) => fault.kind === 'links' && fault.conditions.delay === delay);

@@ -18,6 +18,7 @@ import { itemsMax, record } from '../../sim/page/record.ts';
 import { cluesOf, namesIn, oraclesBySubject, rootsOf, storyOf } from '../../sim/page/story.ts';
 import { namedPeers } from '../../sim/page/words.ts';
 import { runPlan } from '../../sim/run.ts';
+import { earlierUserNames } from '../../sim/faults/users.ts';
 
 const users = ['deployer-1', 'deployer-2', 'deployer-3', 'registrar-1', 'watcher-1'];
 const drawn = drawPlan(11, { peers: 3, minutes: 1, classes: ['crash', 'partition'], users });
@@ -101,7 +102,7 @@ test('the state after each item is the state that the peer had', () => {
 });
 
 test('a violation names its peers, and its story ends with it', () => {
-  const { recording, result } = record(drawPlan(7, { peers: 5, minutes: 2, users: 'all' }),
+  const { recording, result } = record(drawPlan(7, { peers: 5, minutes: 2, users: earlierUserNames }),
     { run: { canary: 'acknowledge-early' }, items: 20_000, untilMs: null });
   const { verdict } = recording, run = openRun(recording);
   assert.is(verdict?.oracle, result.violation?.oracle);
@@ -281,7 +282,7 @@ test('the script is plain JavaScript without imports and exports', () => {
 });
 
 test('a page of the most events that are kept stays within its bound', () => {
-  const { recording } = record(drawPlan(3, { peers: 5, minutes: 2, users: 'all' }),
+  const { recording } = record(drawPlan(3, { peers: 5, minutes: 2, users: earlierUserNames }),
     { run: {}, items: 20_000, untilMs: 66_000 });
   const bytes = Buffer.byteLength(JSON.stringify(recording)), items = recording.items.peer.length;
   assert.ok(items > 2_000, `${items} items`);

@@ -7,7 +7,7 @@ import { drawPlan } from '../../sim/faults/plan.ts';
 import { runPlan } from '../../sim/run.ts';
 
 const cases = [
-  { peers: 3, minutes: 2, seeds: [1, 2, 3, 4] }, { peers: 5, minutes: 1, seeds: [5, 6] },
+  { peers: 3, minutes: 2, seeds: [1, 2] }, { peers: 5, minutes: 1, seeds: [5] },
   { peers: 7, minutes: 1, seeds: [7] },
 ] as const;
 

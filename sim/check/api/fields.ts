@@ -85,9 +85,10 @@ export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => str
   };
 }
 
-/** An eviction says in the status that the pod is to go, through whichever peer. */
+/** An eviction says in the status that the pod is to go, and a client sets a readiness gate, through whichever peer. */
 function withoutTarget({ status }: Pod): Pod['status'] {
-  const conditions = (status?.conditions ?? []).filter(({ type }) => type !== 'DisruptionTarget');
+  const conditions = (status?.conditions ?? [])
+    .filter(({ type }) => type !== 'DisruptionTarget' && !type.includes('/'));
   return { ...status, conditions };
 }
 

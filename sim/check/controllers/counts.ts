@@ -3,9 +3,9 @@
 // history.
 
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
-import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf, resources, serviceNameLabel } from '../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import type { EndpointSlice, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import type { EndpointSlice, KubeObject, Pod, ReplicaSet, Service } from '../../../cluster/objects/types.ts';
 import { splitKey } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import type { Report } from '../oracle.ts';
@@ -25,6 +25,9 @@ interface Known {
 export function createCountsOracle(report: Report): CountsOracle {
   /** By namespace, then uid. */
   const pods = new Map<string, Map<string, Known>>();
+
+  /** Services that have published addresses which aren't ready, by namespace and name. */
+  const publishing = new Set<string>();
 
   function note({ type, key, object, revision }: Change): void {
     const { namespace } = splitKey(key), pod = object as Pod, { uid } = pod.metadata;
@@ -52,6 +55,7 @@ export function createCountsOracle(report: Report): CountsOracle {
 
   function checkEndpoints(seen: number, { key, object, revision }: Change): void {
     const { namespace } = splitKey(key), known = pods.get(namespace);
+    if (publishing.has(`${namespace}/${object.metadata.labels?.[serviceNameLabel]}`)) return;
     for (const { conditions, targetRef, addresses } of (object as EndpointSlice).endpoints ?? []) {
       if (conditions?.ready !== true || targetRef?.uid === undefined) continue;
       const pod = known?.get(targetRef.uid);
@@ -63,6 +67,12 @@ export function createCountsOracle(report: Report): CountsOracle {
 
   return {
     applied(seen, changes) {
+      for (const { object } of changes) {
+        const { namespace, name } = object.metadata;
+        if (object.kind === 'Service' && (object as Service).spec.publishNotReadyAddresses) {
+          publishing.add(`${namespace}/${name}`);
+        }
+      }
       for (const change of changes) {
         const { resource, namespace } = splitKey(change.key);
         if (resource === resources.pods) note(change);

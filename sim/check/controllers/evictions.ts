@@ -17,12 +17,13 @@ export function createEvictionsOracle(report: Report): EvictionsOracle {
   /** Budgets as they are, each with what is left of what its controller allowed. */
   const budgets = new Map<ObjectKey, { readonly budget: PodDisruptionBudget; left: number }>();
 
-  function changed({ fence }: Command, { type, key, object }: Change): void {
+  /** `isRecount`: its controller wrote it, and not the rebalancer, which charges it like a client. */
+  function changed(isRecount: boolean, { type, key, object }: Change): void {
     const budget = object as PodDisruptionBudget, known = budgets.get(key);
     if (type === 'DELETED') return void budgets.delete(key);
     // Whoever wants something else of it has to wait until it is counted again.
     const same = known?.budget.metadata.generation === budget.metadata.generation;
-    const left = fence !== undefined ? budget.status?.disruptionsAllowed ?? 0 : same ? known?.left ?? 0 : 0;
+    const left = isRecount ? budget.status?.disruptionsAllowed ?? 0 : same ? known?.left ?? 0 : 0;
     budgets.set(key, { budget, left });
   }
 
@@ -38,10 +39,11 @@ export function createEvictionsOracle(report: Report): EvictionsOracle {
   }
 
   return {
-    applied(command, changes) {
+    applied({ fence }, changes) {
+      const isRecount = fence !== undefined && !changes.some(isEviction);
       for (const change of changes) {
         const { resource } = splitKey(change.key);
-        if (resource === resources.podDisruptionBudgets) changed(command, change);
+        if (resource === resources.podDisruptionBudgets) changed(isRecount, change);
         else if (resource === resources.pods && isEviction(change)) evicted(change);
       }
     },

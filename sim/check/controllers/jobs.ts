@@ -72,7 +72,10 @@ export function createJobsOracle(report: Report, history: Pick<History, 'objectA
     if (counted > ended) return say(`counts ${counted} that succeeded, and ${ended} have`);
     if (lost > failed.size) return say(`counts ${lost} that failed, and ${failed.size} have`);
     const isComplete = status.conditions?.some(({ type }) => type === 'Complete') === true;
-    if (!isComplete || spec.completions === undefined || counted === spec.completions) return;
+    if (!isComplete || spec.completions === undefined || counted === spec.completions
+      || spec.successPolicy !== undefined) {
+      return;
+    }
     say(`is complete with ${counted} of ${spec.completions}`);
   }
 

@@ -8,7 +8,7 @@ import type { Job } from '../../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
-import type { KubeEvent, KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
+import type { KubeEvent, KubeObject, Node, Pod, Secret } from '../../../cluster/objects/types.ts';
 import { resourceByKind } from '../../../cluster/api/routing/builtin.ts';
 import { objectKey, resourceName, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -73,6 +73,10 @@ export function createOwnershipOracle(
       const pod = get<Pod>(state, `${resources.pods}/${podName}` as ObjectKey);
       const isInUse = pod !== null && !isOver(pod) && fenceLeaseKey(pod.metadata.uid) === key;
       return podName === undefined || isInUse ? null : 'its fenced pod is over';
+    }
+    // `identities-as-told` judges these.
+    if (resource.startsWith('example.com/') || (before as Secret).type === 'kubernetes.io/service-account-token') {
+      return 'what it belongs to is gone';
     }
     if (resource !== resources.pods) return null;
     if (makesRoom(object as Pod)) return 'it makes room';

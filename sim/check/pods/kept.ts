@@ -34,9 +34,11 @@ export function createKeptOracle(report: Report): KeptOracle {
   const there = new Map<string, ContainerFact>();
   /** The same, by pod and name. */
   const ended = new Set<string>();
+  /** Uids of pods that their node has stopped. It may have evicted them, which removes their logs too. */
+  const stopped = new Set<string>(), podOfRunning = new Map<string, string>();
 
   /** Nothing of it runs, and nothing will. */
-  const isDone = ({ metadata, spec }: Pod): boolean => spec.restartPolicy === 'Never'
+  const isDone = ({ metadata, spec }: Pod): boolean => spec.restartPolicy === 'Never' && !stopped.has(metadata.uid)
     && spec.containers.every(({ name }) => ended.has(`${metadata.uid}/${name}`));
 
   function checkJob(state: State, { type, key, object, previous, revision }: Change): void {
@@ -54,6 +56,8 @@ export function createKeptOracle(report: Report): KeptOracle {
   return {
     happened(what, container) {
       const { id, sandbox, pod, name } = container, key = `${pod.uid}/${name}`;
+      if (what === 'started') podOfRunning.set(id, pod.uid);
+      else podOfRunning.delete(id);
       if (what === 'ended' && container.state === 'exited') {
         there.set(id, container);
         there.set(sandbox, container);
@@ -64,6 +68,7 @@ export function createKeptOracle(report: Report): KeptOracle {
       }
     },
     called(machine, call, state) {
+      if (call.call === 'stop-container') stopped.add(podOfRunning.get(call.id) ?? '');
       if (call.call !== 'remove-container' && call.call !== 'remove-sandbox') return;
       const container = there.get(call.id);
       if (container === undefined) return;

@@ -2,11 +2,11 @@
 // For the question whether a pod that waits is right to wait.
 
 import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
-import { matchesNodeAffinity } from '../../../cluster/objects/node-affinity.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod, Taint, Toleration } from '../../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { selectsNode } from '../facts/objects.ts';
 import { claimsAllow } from '../storage/claims.ts';
 import { portsClash } from './hostports.ts';
 import { isOver, isReady } from '../facts/phases.ts';
@@ -26,7 +26,8 @@ function isOpenTo(node: Node, pod: Pod): boolean {
 const cordon: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** Why this node takes no pod like this, however much room it has; null: it does. */
-export function closedTo({ metadata, spec }: Node, pod: Pod): string | null {
+export function closedTo(node: Node, pod: Pod): string | null {
+  const { metadata, spec } = node;
   const { tolerations = [], nodeSelector = {} } = pod.spec;
   const repels = (taint: Taint): boolean => taint.effect !== 'PreferNoSchedule'
     && !tolerations.some((each) => bears(each, taint));
@@ -35,7 +36,8 @@ export function closedTo({ metadata, spec }: Node, pod: Pod): string | null {
   if (taint !== undefined) return `has the taint ${taint.key}`;
   const missing = Object.entries(nodeSelector).find(([key, value]) => metadata.labels?.[key] !== value);
   if (missing !== undefined) return `has no label ${missing.join('=')}`;
-  return matchesNodeAffinity(pod.spec, { metadata }) ? null : 'does not match the node affinity';
+  const affinity = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return selectsNode(affinity, node) ? null : 'does not match the node affinity';
 }
 
 /** Kubernetes, "Taints and Tolerations". */

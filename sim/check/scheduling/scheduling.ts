@@ -99,7 +99,7 @@ function checkNode(report: Report, state: State, name: string, because: ObjectKe
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node === null) return;
   const has = node.status?.allocatable ?? node.status?.capacity ?? {};
-  const there = podsOnNode(state, name).filter((pod) => !isOver(pod)), { cpu, memory } = askedTogether(there);
+  const there = podsOnNode(state, name).filter((pod) => !isOver(pod)), { cpu } = askedTogether(there);
   const over = (what: string, asked: number, there: number): void => {
     if (asked > there) {
       report('no-over-commit', `${name} has ${there} ${what}, its pods ask for ${asked} since ${because} `
@@ -107,6 +107,9 @@ function checkNode(report: Report, state: State, name: string, because: ObjectKe
     }
   };
   over('millicores', cpu, cpuMilli(has));
+  // A resize may ask for more than there is, and the node then refuses it.
+  const { memory } = askedTogether(there.filter(({ spec }) =>
+    !spec.containers.some(({ resizePolicy }) => resizePolicy)));
   over('bytes of memory', memory, memoryBytes(has));
   over('places for pods', there.length, Number(has['pods'] ?? 0));
   const placed = get<Pod>(state, because), other = placed === null ? undefined

@@ -1,15 +1,17 @@
 // Checks of claims and volumes against the committed history.
 
-import { splitKey } from '../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import {
-  claimKey, claimNamesOf, classKey, classNameOf, localProvisioner, localVolumeOf, storage, volumeKey,
+  claimKey, claimNamesOf, classKey, classNameOf, localProvisioner, selectedNodeAnnotation, storage, volumeKey,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { selectsNode } from '../facts/objects.ts';
 import type { Report } from '../oracle.ts';
 
 /** `state` is the state after the changes. */
@@ -36,7 +38,17 @@ export function claimsAllow(state: State, pod: Pod, node: string): boolean {
     const claim = get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name));
     if (claim === null || isDeleting(claim)) return false;
     const volume = get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? ''));
-    if (volume !== null) return (localVolumeOf(volume)?.node ?? node) === node;
-    return get<StorageClass>(state, classKey(classNameOf(claim)))?.provisioner === localProvisioner;
+    const there = get<Node>(state, objectKey(resources.nodes, '', node)),
+      kind = get<StorageClass>(state, classKey(classNameOf(claim)));
+    const isShared = list<Pod>(state, resources.pods, pod.metadata.namespace)
+      .some((other) => other !== pod && claimNamesOf(other).includes(name));
+    if (there === null || (isShared && claim.spec.accessModes?.includes('ReadWriteOncePod'))) return false;
+    if (volume !== null) {
+      return claim.status?.phase === 'Bound' && selectsNode(volume.spec.nodeAffinity?.required, there);
+    }
+    const isPlain = claim.spec.selector === undefined && claim.spec.volumeMode !== 'Block'
+      && claim.spec.volumeName === undefined;
+    const isSelected = (claim.metadata.annotations?.[selectedNodeAnnotation] ?? node) === node;
+    return isPlain && isSelected && kind?.provisioner === localProvisioner && kind.allowedTopologies === undefined;
   });
 }

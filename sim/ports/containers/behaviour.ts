@@ -17,6 +17,9 @@
 //     SIM_HANGS_FIRST     only so many of its first attempts hang
 //     SIM_CPU_MILLI       thousandths of a core that it uses all the time (1)
 //     SIM_MEMORY_MIB      MiB of memory that it uses (8)
+//     SIM_DISK_MIB        MiB that it has written to its writable layer (0)
+//     SIM_FAILING_INDEXES as a pod of an Indexed Job, it ends with code 0 unless its index is among these, separated by
+// `|`
 
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 
@@ -37,6 +40,7 @@ export interface Behaviour {
   readonly hangsForMs: number;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
+  readonly diskBytes: number;
 }
 
 export function behaviourOf(spec: ContainerSpec): Behaviour {
@@ -45,9 +49,11 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     (env.get(name) ?? '').split('|').filter((word) => word !== '');
   const number = (name: string): number | null => (env.has(name) ? Number(env.get(name)) : null);
   const oom = env.get('SIM_OOM') === '1', fails = spec.attempt < (number('SIM_FAILS_FIRST') ?? 0);
+  const isSpared = env.has('SIM_FAILING_INDEXES')
+    && !words('SIM_FAILING_INDEXES').includes(env.get('JOB_COMPLETION_INDEX') ?? '');
   return {
     exitAfterMs: number('SIM_EXIT_AFTER_MS'),
-    exitCode: fails ? 1 : number('SIM_EXIT_CODE') ?? (oom ? 137 : 0),
+    exitCode: fails ? 1 : isSpared ? 0 : number('SIM_EXIT_CODE') ?? (oom ? 137 : 0),
     oom,
     termCode: number('SIM_TERM_CODE') ?? 143,
     ignoresTerm: env.get('SIM_IGNORE_TERM') === '1',
@@ -64,5 +70,6 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     hangsForMs: spec.attempt < (number('SIM_HANGS_FIRST') ?? Infinity) ? number('SIM_HANGS_FOR_MS') ?? Infinity : 0,
     cpuMilli: number('SIM_CPU_MILLI') ?? 1,
     memoryBytes: (number('SIM_MEMORY_MIB') ?? 8) * 1024 * 1024,
+    diskBytes: (number('SIM_DISK_MIB') ?? 0) * 1024 * 1024,
   };
 }

@@ -7,12 +7,18 @@ import type { SimContainer } from './host.ts';
 /** The machine's own: thousandths of a core, and bytes. */
 const ownCpuMilli = 50, ownMemoryBytes = 256 * 1024 * 1024;
 
-export function usageOf(running: readonly SimContainer[], nowMs: number): RuntimeUsage {
+export function usageOf(running: readonly SimContainer[], nowMs: number, detailed = false): RuntimeUsage {
   const containers = running.map(({ id, startedAtMs, behaviour }) => ({
     id, cpuUs: Math.max(0, nowMs - startedAtMs) * behaviour.cpuMilli, memoryBytes: behaviour.memoryBytes,
+    ...detailed && {
+      details: { threads: 1, disks: [{ device: '/dev/sda', readBytes: 0, writtenBytes: behaviour.diskBytes }] },
+    },
   }));
   // Whole microseconds: a millisecond has as many of them as a core has thousandths.
   const cpuUs = containers.reduce((sum, each) => sum + each.cpuUs, nowMs * ownCpuMilli);
   const memoryBytes = containers.reduce((sum, each) => sum + each.memoryBytes, ownMemoryBytes);
-  return { machine: { cpuUs, memoryBytes }, containers };
+  const idle = { bytes: 0, packets: 0, errors: 0, dropped: 0 };
+  const sandboxes = [...new Set(running.map(({ sandbox }) => sandbox))]
+    .map((id) => ({ id, interfaces: [{ name: 'eth0', receive: idle, transmit: idle }] }));
+  return { machine: { cpuUs, memoryBytes }, containers, ...detailed && { sandboxes } };
 }

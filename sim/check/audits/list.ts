@@ -1,0 +1,30 @@
+// All audits, in the order in which they are asked.
+
+import type { Audit, AuditContext } from './audit.ts';
+import { auditAutoscalers } from './autoscalers.ts';
+import { auditClaims } from './claims.ts';
+import { auditContainerLives } from './container-lives.ts';
+import { auditContainerSpecs } from './container-specs.ts';
+import { auditCronJobs } from './cron-jobs.ts';
+import { auditDaemonSets } from './daemon-sets.ts';
+import { auditEvictions } from './evictions.ts';
+import { auditFailover } from './failover.ts';
+import { auditFencing } from './fencing.ts';
+import { auditIdentities } from './identities.ts';
+import { auditJobPolicies } from './job-policies.ts';
+import { auditMounts } from './mounts.ts';
+import { auditNetworkPolicies } from './network-policies.ts';
+import { auditPaths } from './paths.ts';
+import { auditPlacement } from './placement.ts';
+import { auditScratchObjects } from './scratch.ts';
+import { auditServices } from './services.ts';
+import { auditStatefulSets } from './stateful-sets.ts';
+
+export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
+  auditStatefulSets, auditDaemonSets, auditJobPolicies, auditCronJobs, auditAutoscalers,
+  auditFailover, auditFencing, auditPlacement,
+  auditServices, auditNetworkPolicies, auditPaths,
+  auditClaims, auditMounts,
+  auditContainerSpecs, auditContainerLives, auditEvictions,
+  auditIdentities, auditScratchObjects,
+];

@@ -1,0 +1,58 @@
+// The pressure port of the simulator. A node has plenty of everything, unless a program outside the cluster takes it.
+
+import type { HostEvent } from '../../cluster/ports/host.ts';
+import type { PressurePort, PressureSignal, Supply } from '../../cluster/ports/pressure.ts';
+import type { SimScheduler } from './heap.ts';
+
+/** `images`: their disk is full enough for a collection, but not for DiskPressure. */
+export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
+
+export interface SimPressure {
+  open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
+  /** Returns a function that ends the shortage. */
+  begin(shortage: Shortage): () => void;
+  /** When a reading last showed this shortage, and which run of the peer got it. */
+  lastSeen(shortage: Shortage): { readonly atMs: number; readonly run: number } | undefined;
+}
+
+/** In the unit of the signal: little enough that one pod's files can make up for it. */
+const missing = 500;
+const gibibyte = 2 ** 30;
+
+export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (container: string) => number): SimPressure {
+  const shortages: Shortage[] = [];
+  const seen = new Map<Shortage, { readonly atMs: number; readonly run: number }>();
+
+  function signals(): Record<PressureSignal, Supply> {
+    const supply = (shortage: Shortage | null, capacity: number, threshold: number, available = capacity / 2): Supply =>
+      ({
+        capacity, threshold,
+        available: shortage !== null && shortages.includes(shortage) ? threshold - missing : available,
+      });
+    return {
+      'memory.available': supply('memory', 4 * gibibyte, 100 * 2 ** 20),
+      'pid.available': supply('pids', 32_768, 1_000),
+      'nodefs.available': supply('disk', 20 * gibibyte, gibibyte),
+      'imagefs.available': supply('disk', 20 * gibibyte, gibibyte, (shortages.includes('images') ? 2 : 10) * gibibyte),
+      'nodefs.inodesFree': supply(null, 1_000_000, 10_000),
+      'imagefs.inodesFree': supply(null, 1_000_000, 10_000),
+    };
+  }
+
+  return {
+    open: (run, deliver) => ({
+      measure(op, containers) {
+        for (const shortage of shortages) seen.set(shortage, { atMs: scheduler.nowMs(), run });
+        const event = {
+          signals: signals(), diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
+        };
+        scheduler.at(scheduler.nowMs() + 1, () => deliver({ type: 'host', port: 'pressure', op, event }));
+      },
+    }),
+    begin(shortage) {
+      shortages.push(shortage);
+      return () => void shortages.splice(shortages.indexOf(shortage), 1);
+    },
+    lastSeen: (shortage) => seen.get(shortage),
+  };
+}
