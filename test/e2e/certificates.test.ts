@@ -13,7 +13,7 @@ import { clusterTests, command, until } from './cluster.ts';
 
 const found = spawnSync('kubectl', ['version', '--client'], { encoding: 'utf8' });
 if (found.status !== 0) console.log('SKIP kubectl is not installed');
-const on = clusterTests(test, { peers: 3, runtime: 'process' },
+const on = clusterTests(test, { peers: 3, runtime: 'process', shared: 'credentials' },
   found.status === 0 ? test : (name) => test.skip(name));
 
 on('a certificate that is asked for, approved and signed is who it says', async (cluster) => {

@@ -30,6 +30,8 @@ export interface ClusterOptions {
   readonly oneApiPort?: boolean;
   /** More flags for every peer. */
   readonly flags?: readonly string[];
+  /** Files that give the same name run one after the other on one cluster, so they must tolerate each other's objects. */
+  readonly shared?: string;
 }
 
 const commonApiPort = 16443;
@@ -162,13 +164,17 @@ type Suite = Register & { after(hook: () => Promise<void>): void };
 export function clusterTests(
   suite: Suite, options: ClusterOptions, register: Register = suite,
 ): (name: string, body: (cluster: Cluster) => Promise<void>, how?: Register) => void {
-  let started: Promise<Cluster> | null = null, broken = '';
-  suite.after(async () => { await (await started?.catch(() => null))?.close(); });
+  const use = useCluster(options.shared);
+  let broken = '';
+  suite.after(async () => {
+    use.files -= 1;
+    if (use.files === 0 || broken !== '') await (await use.started?.catch(() => null))?.close();
+  });
   return (name, body, how = register) => how(name, async () => {
     if (broken !== '') throw new Error(`not tried, for "${broken}" failed`);
     broken = name;
-    started ??= startCluster(options);
-    const cluster = await started, start = performance.now();
+    use.started ??= startCluster(options);
+    const cluster = await use.started, start = performance.now();
     try {
       await body(cluster);
       broken = '';
@@ -178,6 +184,17 @@ export function clusterTests(
       throw error;
     }
   });
+}
+
+interface ClusterUse { started: Promise<Cluster> | null; files: number }
+
+const sharedClusters = new Map<string, ClusterUse>();
+
+function useCluster(name: string | undefined): ClusterUse {
+  const use = sharedClusters.get(name ?? '') ?? { started: null, files: 0 };
+  if (name !== undefined) sharedClusters.set(name, use);
+  use.files += 1;
+  return use;
 }
 
 async function leaderOf(all: readonly TestPeer[], among: readonly TestPeer[]): Promise<TestPeer | undefined> {
@@ -330,7 +347,9 @@ export async function until<T>(
   what: string, look: () => Promise<Seen<T>> | Seen<T>, ms: number,
 ): Promise<T> {
   let failed = '';
-  for (const deadline = performance.now() + ms; performance.now() < deadline; await sleep(25)) {
+  // A look may start a process, and slow down what it waits for. So it looks less often the longer it has waited.
+  const startMs = performance.now(), pauseMs = (): number => Math.min(500, Math.max(25, (performance.now() - startMs) / 10));
+  for (; performance.now() < startMs + ms; await sleep(pauseMs())) {
     try {
       const found = await look();
       if (found !== undefined && found !== null && found !== false) return found;

@@ -10,7 +10,7 @@ import { clusterTests, command, until } from './cluster.ts';
 import type { Output, TestPeer } from './cluster.ts';
 import { paths } from './workloads.ts';
 
-const on = clusterTests(test, { peers: 2, runtime: 'process' });
+const on = clusterTests(test, { peers: 2, runtime: 'process', shared: 'streams' });
 const host = 'shoal.dev/host', name = 'busy';
 
 const kubectl = (peer: TestPeer, ...args: string[]): Promise<Output> =>

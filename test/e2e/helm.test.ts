@@ -14,7 +14,7 @@ import { clusterTests, until } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 import { deployment, service } from './workloads.ts';
 
-const on = clusterTests(test, { peers: 3, runtime: 'process' });
+const on = clusterTests(test, { peers: 3, runtime: 'process', shared: 'clients' });
 const release = 'app', namespace = 'charts', waitMs = 60_000;
 
 type Thing = KubernetesObject & { readonly metadata: { name: string; namespace?: string } };

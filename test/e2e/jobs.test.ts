@@ -14,7 +14,7 @@ import { clusterTests } from './cluster.ts';
 
 const found = spawnSync('kubectl', ['version', '--client']).error === undefined;
 if (!found) console.log('SKIP kubectl not installed');
-const on = clusterTests(test, { peers: 3, runtime: 'process' }, found ? test : (name) => test.skip(name));
+const on = clusterTests(test, { peers: 3, runtime: 'process', shared: 'clients' }, found ? test : (name) => test.skip(name));
 
 const source = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 

@@ -4,6 +4,6 @@ import { test } from 'uvu';
 import { clusterTests } from './cluster.ts';
 import { streams } from './streams.ts';
 
-streams(clusterTests(test, { peers: 2, runtime: 'process' }), 'process');
+streams(clusterTests(test, { peers: 2, runtime: 'process', shared: 'streams' }), 'process');
 
 test.run();

@@ -13,7 +13,7 @@ import type { Cluster, Output, TestPeer } from './cluster.ts';
 
 const found = spawnSync('kubectl', ['version', '--client'], { encoding: 'utf8' });
 if (found.status !== 0) console.log('SKIP kubectl is not installed');
-const on = clusterTests(test, { peers: 3, runtime: 'process' },
+const on = clusterTests(test, { peers: 3, runtime: 'process', shared: 'credentials' },
   found.status === 0 ? test : (name) => test.skip(name));
 
 const patienceMs = 10_000;

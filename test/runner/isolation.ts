@@ -1,0 +1,51 @@
+// Runs a job on a closed test host where that is possible. Peers that run as root create bridges, routes and
+// firewall rules, and those must not end up on the developer's machine.
+
+import { execFileSync, spawn } from 'node:child_process';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { hostsObstacle, startHosts } from '../e2e/hosts.ts';
+
+const direct = {
+  spawn: ([program, ...args]) => spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] }),
+  close: async () => {},
+};
+
+/** Installs packages, so it needs the real network. It isolates its peers itself. */
+const needsUplink = 'test/e2e/package.test.ts';
+
+export const canIsolate = hostsObstacle() === null;
+
+export async function placeFor(files, user) {
+  const docker = !user && files.some((file) => /needingDocker|probeDocker/.test(readFileSync(file, 'utf8')));
+  if (!canIsolate || files.includes(needsUplink) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0]))) return direct;
+  const { all: [host], close } = await startHosts({ lans: [0], docker });
+  return { spawn: (command) => host.spawn(user ? asUser(user, command) : command), close };
+}
+
+let stage = null;
+
+/** The user may be unable to enter the folders above the checkout or Node, so both are mounted where it can. */
+function asUser(user, command) {
+  const [uid, gid] = ['-u', '-g'].map((flag) => Number(execFileSync('id', [flag, user])));
+  stage ??= createStage(uid, gid);
+  const [checkout, bin, home] = ['checkout', 'bin', 'home'].map((name) => join(stage, name));
+  return [
+    'unshare', '--mount', 'sh', '-c', 'mount --bind . "$0" && mount --bind "$1" "$2" && cd "$0" && shift 2 && exec "$@"',
+    checkout, dirname(process.execPath), bin,
+    'setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups',
+    'env', '-i', `HOME=${home}`, `NODE_COMPILE_CACHE=${home}/compiled`, `PATH=${bin}:/usr/local/bin:/usr/bin:/bin`,
+    'DOCKER_HOST=unix:///nonexistent', ...command.map((word) => (word === process.execPath ? join(bin, 'node') : word)),
+  ];
+}
+
+/** The mounts exist only in the jobs' own namespaces, so removing the folder never touches the checkout. */
+function createStage(uid, gid) {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-user-'));
+  chmodSync(dir, 0o755);
+  for (const name of ['checkout', 'bin', 'home']) mkdirSync(join(dir, name));
+  chownSync(join(dir, 'home'), uid, gid);
+  process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}

@@ -1,0 +1,34 @@
+// Runs one job, and counts its tests.
+
+import { once } from 'node:events';
+import { compileCacheDir } from '../../runtime/host/compile-cache.ts';
+import { nodeArguments } from './batches.ts';
+import { placeFor } from './isolation.ts';
+
+const minute = 60_000;
+
+export async function runJob({ files, kind, user }, slot) {
+  const startMs = performance.now(), place = await placeFor(files, user);
+  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 30 * minute] : [[], 8 * minute];
+  const env = [...user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`], `SHOAL_TEST_SLOT=${slot}`];
+  const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', ...nodeArguments(files)]);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => { output += data; });
+  const timer = setTimeout(() => {
+    output += `\n${files[0]}: no end after ${timeoutMs / 1000} s\n`;
+    child.kill('SIGKILL');
+    // Its own children may still hold the pipes.
+    for (const stream of [child.stdout, child.stderr]) stream.destroy();
+  }, timeoutMs);
+  const [code] = await once(child, 'close');
+  clearTimeout(timer);
+  await place.close();
+  return { ...count(output, code), output, seconds: (performance.now() - startMs) / 1000 };
+}
+
+/** Reads uvu's closing lines. A job that ends badly, or runs no test, counts as one failure. */
+function count(output, code) {
+  const sum = (name) => [...output.matchAll(new RegExp(`^\\s+${name}:\\s+(\\d+)`, 'gm'))].reduce((total, [, n]) => total + Number(n), 0);
+  const total = sum('Total'), passed = sum('Passed'), skipped = sum('Skipped');
+  return { passed, skipped, failed: Math.max(total - passed, code === 0 ? 0 : 1, total + skipped === 0 ? 1 : 0) };
+}
