@@ -3,12 +3,13 @@
 // The service always runs `shoal start`. A join token reaches it through the peer's settings file, which only root
 // can read and which drops the token once the peer is a member.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { text as readAll } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
+import { readTextFile, textOf } from '../host/text-file.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
@@ -82,7 +83,7 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
       + 'or remove it first with `shoal uninstall` or `shoal reset`');
   }
   let { token } = flags;
-  if (tokenFile !== undefined) token = tokenFile === '-' ? await readAll(process.stdin) : readFileSync(tokenFile, 'utf8');
+  if (tokenFile !== undefined) token = tokenFile === '-' ? textOf(await buffer(process.stdin), 'the standard input') : readTextFile(tokenFile);
   if (token === undefined) throw new WrongCall('joining needs a token: pass --token-file, or set SHOAL_TOKEN');
   return { address, token: token.trim() };
 }

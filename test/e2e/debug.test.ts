@@ -54,6 +54,7 @@ on('top: of nodes, pods and containers, on any peer', async (cluster) => {
   assert.match(none.stderr, /No resources found in kube-public namespace/);
   const missing = await kubectl(first, 'top', 'pod', 'missing');
   assert.match(missing.stderr, /\(NotFound\): pods "missing" not found/);
+  await first.api.json('DELETE', `${paths.pods}/${name}`);
 });
 
 on('a node has a Lease, renewed by beats and not by the log', async (cluster) => {

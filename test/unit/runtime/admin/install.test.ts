@@ -26,7 +26,7 @@ test('install joins once, and never creates or switches a cluster by mistake', a
   const dir = mkdtempSync(join(tmpdir(), 'shoal-install-')), tokenFile = join(dir, 'token');
   const outcome = (address, flags) => joinTarget(address, { dir, ...flags }).catch(({ message }) => message);
   try {
-    writeFileSync(tokenFile, 'secret\r\n');
+    writeFileSync(tokenFile, '\ufeffsecret\r\n', 'utf16le');
     assert.is(await outcome(undefined), null);
     assert.match(await outcome(undefined, { tokenFile }), 'name one of its members');
     assert.match(await outcome('a:1'), 'needs a token');
