@@ -54,7 +54,6 @@ on('top: of nodes, pods and containers, on any peer', async (cluster) => {
   assert.match(none.stderr, /No resources found in kube-public namespace/);
   const missing = await kubectl(first, 'top', 'pod', 'missing');
   assert.match(missing.stderr, /\(NotFound\): pods "missing" not found/);
-  await first.api.json('DELETE', `${paths.pods}/${name}`);
 });
 
 on('a node has a Lease, renewed by beats and not by the log', async (cluster) => {
@@ -95,6 +94,8 @@ on('debug: a container is added to a pod that runs, told of, and never started a
   const node = await kubectl(peer, 'debug', 'node/peer-1', '--image', host, '--profile', 'general');
   assert.match(node.stdout, /Creating debugging pod node-debugger-peer-1/, node.stderr);
   assert.is(node.code, 0, node.stderr);
+  // Its busy loop would slow down the next file on this cluster.
+  await peer.api.json('DELETE', `${paths.pods}/${name}`);
 });
 
 test.run();
