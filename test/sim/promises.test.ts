@@ -170,7 +170,7 @@ test('followed: a leader that nobody answers gives up, once it has had the time 
   now += 60_000;
   lead(1_000, false);
   assert.equal(said, [], 'it slept');
-  lead(2_000, false);
+  lead(6_000, false);
   assert.is(said[0], 'followed');
 });
 

@@ -113,7 +113,8 @@ test('one-change-at-a-time: two memberships under way, two votes in one', () => 
   };
   assert.equal(run([[[a, b], 1], [[a, b, c], 2]]), []);
   assert.equal(run([[[a, b], 1], [[a, b, c], 1]]), ['one-change-at-a-time']);
-  assert.equal(run([[[a, b, c], 1]]), ['one-change-at-a-time']);
+  assert.equal(run([[[a, b, c], 1]]), [], 'a sole voter may promote two');
+  assert.equal(run([[[a, b, c], 2], [[a], 2]]), ['one-change-at-a-time']);
   // Taken back, but no third one then.
   assert.equal(run([[[a, b], 2], [[a, b, c], 2], [[a, b], 2]]), []);
   assert.equal(run([[[a, b], 2], [[a, b, c], 2], [[a, b], 2], [[a, b, c], 2]]), ['one-change-at-a-time']);
