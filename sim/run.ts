@@ -147,7 +147,12 @@ export function awaitSilence(world: World, untilMs: number): void {
       `${entries} entries in ${silenceMs / 1000} s: ${written.slice(-8).join('; ') || 'none counts'}`);
     return;
   }
-  const missing = unsettled(viewOf(world));
+  // A renewal of a Lease may be on its way to the peers.
+  let missing = unsettled(viewOf(world));
+  for (let tries = 0; missing !== null && tries < 20 && world.violation() === null; tries += 1) {
+    world.run(heap.nowMs() + 70);
+    missing = unsettled(viewOf(world));
+  }
   if (missing !== null) world.report(missing.oracle, `after a while of silence: ${missing.what}`);
 }
 

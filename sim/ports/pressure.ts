@@ -7,12 +7,14 @@ import type { SimScheduler } from './heap.ts';
 /** `images`: their disk is full enough for a collection, but not for DiskPressure. */
 export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
 
+/** The last reading that showed a shortage, which run of the peer got it, and how many that run has had. */
+export interface Sighting { readonly atMs: number; readonly run: number; readonly count: number }
+
 export interface SimPressure {
   open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
   /** Returns a function that ends the shortage. */
   begin(shortage: Shortage): () => void;
-  /** When a reading last showed this shortage, and which run of the peer got it. */
-  lastSeen(shortage: Shortage): { readonly atMs: number; readonly run: number } | undefined;
+  lastSeen(shortage: Shortage): Sighting | undefined;
 }
 
 /** In the unit of the signal: little enough that one pod's files can make up for it. */
@@ -21,7 +23,7 @@ const gibibyte = 2 ** 30;
 
 export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (container: string) => number): SimPressure {
   const shortages: Shortage[] = [];
-  const seen = new Map<Shortage, { readonly atMs: number; readonly run: number }>();
+  const seen = new Map<Shortage, Sighting>();
 
   function signals(): Record<PressureSignal, Supply> {
     const supply = (shortage: Shortage | null, capacity: number, threshold: number, available = capacity / 2): Supply =>
@@ -42,7 +44,10 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
   return {
     open: (run, deliver) => ({
       measure(op, containers) {
-        for (const shortage of shortages) seen.set(shortage, { atMs: scheduler.nowMs(), run });
+        for (const shortage of new Set(shortages)) {
+          const last = seen.get(shortage);
+          seen.set(shortage, { atMs: scheduler.nowMs(), run, count: last?.run === run ? last.count + 1 : 1 });
+        }
         const event = {
           signals: signals(), diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
         };

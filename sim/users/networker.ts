@@ -41,7 +41,7 @@ export function startNetworker(client: UserClient, world: World, options: UserOp
     const { life, name: node } = world.machine(random.between(1, world.plan.peers)),
       namespace = pick(random, namespaces);
     if (options.nowMs() < options.untilMs) client.later(random.between(100, 1_000), lookUp);
-    if (life === null) return;
+    if (life === null || life.paused) return;
     const absent = [
       `none.${namespace}.svc.cluster.local`, `_none._tcp.one.${namespace}.svc.cluster.local`,
       `one.${namespace}.svc.cluster.local.example.com`,

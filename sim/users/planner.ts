@@ -58,8 +58,8 @@ function runFleet(client: UserClient, { attempt }: Project, { untilMs, nowMs }: 
   attempt(post(leases, { metadata: { name: 'fleet-1' }, ...renewal() }), () => {
     client.later(random.between(10_000, 30_000), () => attempt(patch(`${leases}/fleet-1`, renewal()), () => {}));
   });
-  for (const ms of [0, 45_000]) {
-    client.later(endMs - nowMs() + ms, () => clearAll(client, nodes, `${lifetimeLabel}%3Dscratch`));
+  for (const atMs of new Set([endMs, endMs + 45_000, untilMs, untilMs + 45_000])) {
+    client.later(Math.max(0, atMs - nowMs()), () => clearAll(client, nodes, `${lifetimeLabel}%3Dscratch`));
   }
 }
 

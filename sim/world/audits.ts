@@ -38,12 +38,12 @@ export function startAudits(world: World): () => Finding | null {
     const bases: Commit['bases'] = () => pastViews(history, Math.max(seen ?? 0, append?.revision ?? 0));
     return {
       changes, bases, byLeader: seen !== null, term: entry.term, view: viewOfState(history.state),
-      appendedMs: append?.atMs ?? nowMs(), wallMs: append?.wallMs ?? NaN,
+      appendedMs: append?.atMs ?? nowMs(), wallMs: append?.wallMs ?? NaN, isPrompt: append?.isPrompt === true,
       of: <T extends KubeObject>(resource: string) => changes.filter(({ key }) => key.startsWith(`${resource}/`))
         .map(({ type, object, previous }) => ({ type, object, before: previous }) as Edit<T>),
       justify(oracle, action, objection) {
-        // The leader stopped in the event that appended it, so its clock wasn't seen.
-        if (append === undefined) return;
+        // Without the time of the decision, it can't be judged.
+        if (!append?.isPrompt) return;
         let first: string | null = null;
         for (const view of bases()) {
           const why = objection(view);

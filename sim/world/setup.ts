@@ -42,8 +42,9 @@ export function withSetup(config: PeerConfig, { setup, seed }: FaultPlan, number
 function keysOf(seed: number, isExpiring: boolean): readonly FoundingObject[] {
   const random = createRandom(seed), draw = (): string => hexOf(random.u32()) + hexOf(random.u32());
   const { authorityLifetimeMs, authorityRenewalMs } = certificateLimits;
-  const { cert, key } =
-    newAuthority('shoal-ca', draw, worldEpochMs - (isExpiring ? authorityLifetimeMs - authorityRenewalMs / 2 : 0));
+  // A new one is a day old, so that it is valid on slow clocks too.
+  const ageMs = isExpiring ? authorityLifetimeMs - authorityRenewalMs / 2 : 86_400_000;
+  const { cert, key } = newAuthority('shoal-ca', draw, worldEpochMs - ageMs);
   const secret = {
     apiVersion: 'v1', kind: 'Secret', metadata: { name: authorityName }, type: 'kubernetes.io/tls',
     data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) },

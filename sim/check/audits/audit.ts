@@ -84,6 +84,8 @@ export interface Commit {
   /** When the leader appended it, in simulated time and on that leader's wall clock. */
   readonly appendedMs: number;
   readonly wallMs: number;
+  /** Whether these times are also those of the decision. */
+  readonly isPrompt: boolean;
   /** The committed state, with these changes. */
   readonly view: View;
   /** The states that a controller can have based it on, newest first. */

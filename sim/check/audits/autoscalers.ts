@@ -17,6 +17,7 @@ export const loadMapName = 'load';
 
 interface Rescale {
   readonly atMs: number; readonly term: number; readonly from: number; readonly to: number; readonly byUser: boolean;
+  readonly isPrompt: boolean;
 }
 
 export function auditAutoscalers({ report, drift }: AuditContext): Audit {
@@ -46,6 +47,7 @@ export function auditAutoscalers({ report, drift }: AuditContext): Audit {
       isAverageOfTotal(autoscaler, at) && (ratio >= 1 - tolerance + 0.01 || to < ratio * from * 0.99))) {
       return `its metrics are at ${ratios.join(', ')} of their targets`;
     }
+    if (!now.isPrompt || past.some(({ byUser, isPrompt }) => !byUser && !isPrompt)) return null;
     // A scale-up shows that its result was recommended at that time.
     const last = past.at(-1), windowMs = (rules?.stabilizationWindowSeconds ?? 300) * 1_000;
     if (!isUp && last?.byUser === false && last.to > last.from && last.from >= minReplicas
@@ -78,7 +80,8 @@ export function auditAutoscalers({ report, drift }: AuditContext): Audit {
         const from = before?.spec.replicas, to = target.spec.replicas ?? 1,
           past = rescales.get(target.metadata.uid) ?? [];
         if (from === undefined || from === to) continue;
-        const now = { atMs: commit.appendedMs, term: commit.term, from, to, byUser: !commit.byLeader };
+        const { appendedMs: atMs, term, isPrompt } = commit;
+        const now = { atMs, term, isPrompt, from, to, byUser: !commit.byLeader };
         rescales.set(target.metadata.uid, [...past, now]);
         if (now.byUser) continue;
         const autoscaler = commit.of<Autoscaler>(autoscalers)[0]?.object;

@@ -90,7 +90,7 @@ const freeFor = (view: View, claim: PersistentVolumeClaim): readonly PersistentV
     && selects(claim.spec.selector ?? {}, volume));
 
 function stillUsed(view: View, claim: PersistentVolumeClaim): string | null {
-  const user = usersOf(view, claim).find((pod) => pod.metadata.deletionGracePeriodSeconds !== 0);
+  const user = usersOf(view, claim).find((pod) => pod.metadata.deletionGracePeriodSeconds !== 0 && !isOver(pod));
   return user === undefined ? null : `${nameOf(user)} uses it`;
 }
 

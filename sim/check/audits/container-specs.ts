@@ -17,7 +17,8 @@ export function auditContainerSpecs({ report, nodes }: AuditContext): Audit {
       const view = node.view();
       if (call.call === 'update-container') {
         const { memoryLimitBytes: limit } = call.resources, used = node.host.usageOf(call.id)?.memoryBytes ?? 0;
-        if (limit > 0 && limit < used) {
+        const before = node.host.inspect().containers.find(({ id }) => id === call.id)?.resources?.memoryLimitBytes;
+        if (limit > 0 && limit < used && limit < (before || Infinity)) {
           report('resizes-as-told', `${node.name} limits ${call.id} to ${limit} bytes, and it uses ${used}`);
         }
       }

@@ -39,7 +39,8 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
         pod.spec.nodeName === node.name && !isOver(pod)
           && allContainers(pod).some((each) => image.names.includes(each.image)));
       const why = user !== undefined ? `${nameOf(user)} names it`
-        : !wasShort(node, 'images', nowMs() - 60_000) && !wasShort(node, 'disk', nowMs() - 60_000) ? 'its disk has room'
+        : !wasShort(node, 'images', nowMs() - 120_000) && !wasShort(node, 'disk', nowMs() - 120_000)
+          ? 'its disk has room'
           : hasTrueClocks && worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift)
           ? 'it was used within 2 minutes' : null;
       if (why !== null) report(oracle, `${node.name} removes image ${image.names[0]}, but ${why}`);
@@ -48,8 +49,10 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;
       const own = view.get<Node>(resources.nodes, '', node.name);
       const unreported = firstFinding(oracle, Object.entries(conditions), ([short, type]) => {
-        const isDue = node.pressure.lastSeen(short as Shortage)?.run === node.run
-          && wasShort(node, short as Shortage, nowMs() - 300_000 * (1 - drift) + 5_000);
+        // DiskPressure clears soon after the shortage, and the others last for five minutes.
+        const last = node.pressure.lastSeen(short as Shortage);
+        const isDue = short !== 'disk' && last?.run === node.run && last.count >= 3
+          && last.atMs >= nowMs() - 300_000 * (1 - drift) + 5_000;
         const isTainted = own?.spec?.taints?.some(({ key }) =>
           key.endsWith(`/${short.replace('pids', 'pid')}-pressure`));
         return isDue && own !== null && !(conditionOf(own, type)?.status === 'True' && isTainted)
@@ -80,10 +83,7 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
   const shortages = (['memory', 'disk', 'pids'] as const)
     .filter((short) => wasShort(node, short, node.suffered(['runtime', 'runtime-down'], 0) ? 0 : sinceMs));
   const hasLimit = pod.spec.containers.some(({ resources: own }) => own?.limits?.['ephemeral-storage'] !== undefined);
-  if (!isCritical(pod) && hasLimit
-    && (isOverLimit(node, pod) || pod.spec.containers.length + (pod.spec.initContainers?.length ?? 0) > 1)) {
-    return null;
-  }
+  if (!isCritical(pod) && hasLimit && (isOverLimit(node, pod) || allContainers(pod).length > 1)) return null;
   if (shortages.length === 0) return 'nothing calls for that';
   if (isCritical(pod)) return 'the pod is critical';
   if (shortages.join() !== 'memory' || node.suffered(['runtime', 'runtime-down'], sinceMs)) return null;

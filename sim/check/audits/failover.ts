@@ -63,8 +63,8 @@ function setting(view: View, key: string, standard: number): number {
 function isReplaceable(pod: Pod): boolean {
   const written = allContainers(pod).flatMap(({ volumeMounts = [] }) => volumeMounts)
     .filter(({ readOnly }) => !readOnly);
-  const hasData = pod.spec.volumes?.some(({ name, hostPath, persistentVolumeClaim }) =>
-    persistentVolumeClaim !== undefined || (hostPath !== undefined && written.some((mount) => mount.name === name)));
+  const hasData = pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim !== undefined
+    || (('hostPath' in volume || 'nfs' in volume) && written.some(({ name }) => name === volume.name)));
   return ['ReplicaSet', 'ReplicationController'].includes(ownerOf(pod)?.kind ?? '') && !hasData;
 }
 

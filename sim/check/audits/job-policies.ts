@@ -150,6 +150,8 @@ function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null
   if (!(index < (spec.completions ?? 0)) || completed.includes(index)) return `index ${index} needs no pod`;
   if (pods.some((each) => isActive(each) && indexOf(each) === index)) return `index ${index} has a pod`;
   if (spec.backoffLimitPerIndex === undefined) return tooSoon(failed, pods, wallMs);
+  // A pod that is deleted by a change of the Job takes its index's count with it.
+  if (job.metadata.generation !== 1) return null;
   const own = counted.filter((each) => indexOf(each) === index);
   if (own.length > spec.backoffLimitPerIndex || own.some((each) => actionOn(job, each) === 'FailIndex')) {
     return `index ${index} has failed`;

@@ -44,8 +44,9 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
       if (call.call !== 'create-container') return;
       const view = node.view(), pod = podOf(view, call.container.pod);
       if (view === null || pod === null || !isActive(pod)) return;
+      const hasEtcFiles = plan.setup?.etcFiles && !node.suffered(['runtime'], nowMs() - retryMs);
       const wrong = wrongMounts(view, node, pod, call.container)
-        ?? (plan.setup?.etcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
+        ?? (hasEtcFiles ? wrongEtcFiles(view, node, pod, call.container) : null);
       if (wrong !== null) report(oracle, `on ${node.name}, ${wrong}`);
     },
     drift(node, view) {

@@ -139,6 +139,7 @@ function wrongBalancer(view: View, service: Service): string | null {
 /** Endpoints carry their pod's host name and zone. Without a selector, the slices mirror the Endpoints object. */
 function wrongSlices(view: View, service: Service): string | null {
   const { namespace, name } = service.metadata, subject = `Service ${name}`;
+  if (service.spec.type === 'ExternalName') return null;
   const endpoints = slicesOf(view, service).flatMap((slice) => slice.endpoints ?? []);
   if (service.spec.selector === undefined) {
     if (name === 'kubernetes') return null;
