@@ -96,7 +96,7 @@ export interface CommittedRange { readonly entries: readonly Entry[]; readonly p
 export function createConsensus(core: Core, recovery: LogRecovery, hooks: ConsensusHooks): Consensus {
   const { logBounds: bounds = {}, electionTimeoutMs } = core.config;
   const log = createLog({ self: core.self, bounds, electionTimeoutMs }, recovery, core.random);
-  const roleChanged = traceLeaderChanges(core, log), writeTimes = createWriteTimes(core, log.durable);
+  const traceLeader = traceLeaderChanges(core, log), writeTimes = createWriteTimes(core, log.durable);
   const inbox: { readonly event: LogEvent; readonly batch: Batch | null }[] = [];
   const readers = new Map<number, (index: Index | null) => void>();
   let stepping = false, noting = false, broken = false, caughtUp = false;
@@ -134,9 +134,11 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       case 'role':
         core.trace('log', 'role', { role: effect.role, term: effect.term, leader: effect.leader,
           ready: effect.ready });
-        roleChanged();
+        traceLeader();
         return hooks.role(effect);
-      case 'members': return hooks.members(effect.members, effect.committed);
+      case 'members':
+        traceLeader();
+        return hooks.members(effect.members, effect.committed);
       case 'proposed': return;
       case 'refused':
         if (effect.readId !== undefined) return answer(effect.readId, null);

@@ -5,7 +5,7 @@ import type { Log } from '../../cluster/log/log.ts';
 import { lastConfig } from '../../cluster/log/members.ts';
 import type { Core } from '../core/core.ts';
 
-/** Returns a function to call whenever the role, term or leader changes. */
+/** Returns a function to call whenever the role, term, leader or membership changes. */
 export function traceLeaderChanges(core: Core, log: Log): () => void {
   let known: { readonly leader: PeerId; readonly term: Term } | null = null;
   let leads = false;
@@ -23,7 +23,10 @@ export function traceLeaderChanges(core: Core, log: Log): () => void {
     if (leads && leader !== core.self) core.trace('election', 'deposed', { term: known?.term ?? term, ...cause() });
     leads = leader === core.self;
     if (leader === null || (leader === known?.leader && term === known.term)) return;
-    core.trace('election', leads ? 'won' : 'follows', { leader: nameOf(leader) ?? leader, term, ...cause() });
+    // A newcomer hears of the leader before it has the entries that name it.
+    const name = nameOf(leader);
+    if (name === null && !leads) return;
+    core.trace('election', leads ? 'won' : 'follows', { leader: name, term, ...cause() });
     known = { leader, term };
   };
 }
