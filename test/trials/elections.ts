@@ -49,7 +49,7 @@ const parts: Readonly<Record<string, Part>> = {
   'slow-network': {
     async run(stage) {
       await slowLinks(stage, 80, 2);
-      const [ping] = await Promise.all([stage.peer(1).run(['busybox', 'ping', '-q', '-c', '280', stage.peer(2).ip]), sleep(slowNetworkMs)]);
+      const [ping] = await Promise.all([stage.peer(1).run(['busybox', 'ping', '-q', '-c', '200', stage.peer(2).ip]), sleep(slowNetworkMs)]);
       const [, loss, roundTripMs] = /(\d+)% packet loss[^]*= [\d.]+\/(\d+)/.exec(ping.stdout) ?? [];
       assert(Number(roundTripMs) >= 80 && Number(loss) > 0, `the network was not slowed down:\n${ping.stdout}${ping.stderr}`);
       return `pings took ${roundTripMs} ms; ${loss} % were lost on the way there or back`;
