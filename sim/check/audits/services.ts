@@ -121,6 +121,11 @@ function wrongBalancer(view: View, service: Service): string | null {
   if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined || isOff || isTaken || isReserved) {
     return mismatch(subject, { 'the addresses': [ingressOf(service), []] });
   }
+  // A node's address among the external IPs of another Service holds the port too, if it was there first.
+  const own = view.list<Node>(resources.nodes).flatMap(({ status }) => status?.addresses ?? []);
+  const isContested = services.some((other) => own.some(({ address }) => other.spec.externalIPs?.includes(address))
+    && portsOf(other).some((port) => portsOf(service).includes(port)));
+  if (isContested && ingressOf(service).length === 0) return null;
   const open = view.list<Node>(resources.nodes)
     .filter((node) => isReady(node) && node.metadata.annotations?.['shoal.dev/peer-id'] !== undefined
     && node.metadata.labels?.['node.kubernetes.io/exclude-from-external-load-balancers'] === undefined);
