@@ -13,7 +13,7 @@ import type { Applied } from '../../cluster/state/types.ts';
 import { decodeCommand, decodeMembers, decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { createChangesOracle } from './log/changes.ts';
 import { createCleanupOracle } from './controllers/cleanup.ts';
-import type { CleanupOracle } from './controllers/cleanup.ts';
+import type { KeptOracle } from './pods/kept.ts';
 import { createClientsOracle } from './api/clients.ts';
 import type { ClientsOracle } from './api/clients.ts';
 import { createContainersOracle } from './pods/containers.ts';
@@ -98,7 +98,7 @@ export interface Checker {
   /** A message is about to be handled. */
   heard(peer: PeerId, from: PeerId, frame: Uint8Array): void;
   /** A kubelet calls its runtime. */
-  readonly called: CleanupOracle['called'];
+  readonly called: KeptOracle['called'];
   /** What a peer says of itself. */
   noted(note: Note): void;
   /** The peer has handled an event. */
@@ -299,10 +299,10 @@ export function createChecker(
   return {
     history, containers, clients, watches, gossip, marks, lifecycle,
     onCommit(next) { listener = next; },
-    called(machine, call, state) {
+    called(machine, call, state, diskWasShort) {
       cleanup.called(machine, call, state);
       endings.called(machine, call, state);
-      lifecycle.called(machine, call, state);
+      lifecycle.called(machine, call, state, diskWasShort);
     },
     election: {
       ...election,

@@ -401,7 +401,8 @@ function called(port: ContainersPort, world: MachineWorld, machine: Machine): Co
   return {
     ...port,
     call(op, call) {
-      if (machine.life !== null) world.checker().called(machine.name, call, machine.life.peer.state());
+      const diskWasShort = machine.pressure.lastSeen('disk') !== undefined;
+      if (machine.life !== null) world.checker().called(machine.name, call, machine.life.peer.state(), diskWasShort);
       if (call.call === 'start-container' && machine.life?.peer.phase() === 'following') {
         world.checker().containers.resumes(machine.name, call.id, machine.life.peer.state());
       }

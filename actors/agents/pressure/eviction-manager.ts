@@ -12,6 +12,8 @@ import type { PodContext, Verdict } from '../pod/context.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
 import { areDisksClear, pressureConditions, pressures, shortagesIn } from './conditions.ts';
 import type { Pressure, Shortage } from './conditions.ts';
+import { removeDeadContainers } from './dead-containers.ts';
+import type { StoppedPod } from './dead-containers.ts';
 import { evictionMachine } from './machine.ts';
 import { hasStorageLimit, overStorageLimits, victimOf } from './victims.ts';
 import type { Victim } from './victims.ts';
@@ -31,8 +33,7 @@ export interface EvictionManager {
   stop(): void;
 }
 
-interface EvictablePod {
-  context(): PodContext;
+interface EvictablePod extends StoppedPod {
   holdsResources(): boolean;
   evict(verdict: Verdict, graceMs: number): void;
 }
@@ -120,8 +121,10 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     if (services.nowMs() - storageCheckedMs < pressureLimits.storageIntervalMs) return done([]);
     if (!diskIsShort) return measurePods(false, done);
     storageCheckedMs = services.nowMs();
-    if (imagesCanHelp) images.removeAll(() => measurePods(true, done));
-    else measurePods(true, done);
+    removeDeadContainers(services, [...parts.pods.values()].filter((actor) => !actor.holdsResources()), warn, () => {
+      if (imagesCanHelp) images.removeAll(() => measurePods(true, done));
+      else measurePods(true, done);
+    });
   }
 
   function measurePods(measuresAll: boolean, done: Done<Victim[]>): void {

@@ -21,7 +21,7 @@ import type { Report } from '../oracle.ts';
 export interface KeptOracle {
   happened(what: Observed, container: ContainerFact): void;
   /** The kubelet on `machine` calls its runtime; `state`: as this very kubelet knows it. */
-  called(machine: string, call: RuntimeCall, state: State): void;
+  called(machine: string, call: RuntimeCall, state: State, diskWasShort?: boolean): void;
   /** What the leader's actors did; `state`: after it. */
   applied(state: State, changes: readonly Change[]): void;
 }
@@ -67,7 +67,7 @@ export function createKeptOracle(report: Report): KeptOracle {
         ended.delete(key);
       }
     },
-    called(machine, call, state) {
+    called(machine, call, state, diskWasShort) {
       if (call.call === 'stop-container') stopped.add(podOfRunning.get(call.id) ?? '');
       if (call.call !== 'remove-container' && call.call !== 'remove-sandbox') return;
       const container = there.get(call.id);
@@ -76,6 +76,8 @@ export function createKeptOracle(report: Report): KeptOracle {
       const { namespace, name, uid } = container.pod;
       const pod = get<Pod>(state, objectKey(resources.pods, namespace, name));
       if (pod?.metadata.uid !== uid || pod.metadata.deletionTimestamp !== undefined || !isDone(pod)) return;
+      // A short disk costs a pod its logs, but not before its end is on record.
+      if (diskWasShort && ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '')) return;
       report('kept-as-told', `${machine} removes ${call.id} of ${namespace}/${name}, which is over and still `
         + 'wanted');
     },

@@ -26,7 +26,7 @@ export interface LifecycleOracle {
   /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
   applied(state: State, command: Command, seen: number | null, changes: readonly Change[]): void;
   /** The kubelet on `machine` calls its runtime; `state`: as this very kubelet knows it. */
-  called(machine: string, call: RuntimeCall, state: State): void;
+  called(machine: string, call: RuntimeCall, state: State, diskWasShort?: boolean): void;
 }
 
 export function createLifecycleOracle(
@@ -54,9 +54,9 @@ export function createLifecycleOracle(
       generations.applied(state, changes, seen !== null);
       turns.applied(seen, changes);
     },
-    called(machine, call, state) {
+    called(machine, call, state, diskWasShort) {
       probes.called(call, state);
-      kept.called(machine, call, state);
+      kept.called(machine, call, state, diskWasShort);
       environment.called(machine, call, state);
     },
   };

@@ -13,22 +13,23 @@ const scratch = { volumes: [{ name: 'scratch', emptyDir: {} }] };
 
 /** Each pod has one container, whose ID is the pod's name. */
 function startNode(pods, reading, usage = []) {
-  const clock = new SimulatedClock(), evicted = [], skipped = [], calls = [];
+  const clock = new SimulatedClock(), evicted = [], skipped = [], calls = [], removed = [];
   let reply;
   const services = {
     clock, self: { name: 'node' }, state: createState, nowMs: () => clock.now(), wallMs: () => clock.now(),
     trace: (_area, _what, { message }) => skipped.push(message),
-    runtime({ call }, done) {
+    runtime({ call, id }, done) {
       calls.push(call);
+      if (call === 'remove-container') removed.push(id);
       done({ ok: true, images: [], usage: { containers: usage } });
     },
     host: { expect: (_port, _ms, done) => { reply = done; }, ports: { pressure: { measure: () => reply({ diskBytes: {}, ...reading }) } } },
   };
-  const actors = new Map(Object.entries(pods).map(([name, { spec }]) => [name, {
-    holdsResources: () => !evicted.includes(name), evict: () => evicted.push(name),
+  const actors = new Map(Object.entries(pods).map(([name, { spec, state = 'running', finished = false }]) => [name, {
+    holdsResources: () => state === 'running' && !evicted.includes(name), evict: () => evicted.push(name),
     context: () => ({
       pod: { metadata: { uid: name }, spec: { containers: [{ name: 'main' }], ...spec } },
-      containers: [{ fact: { id: name, name: 'main', state: 'running' } }], sandboxes: [], volumes: 'unmounted',
+      containers: [{ fact: { id: name, name: 'main', state }, gone: removed.includes(name) }], finished, sandboxes: [], volumes: 'unmounted',
     }),
   }]));
   const volumes = {
@@ -39,7 +40,7 @@ function startNode(pods, reading, usage = []) {
   const manager = createEvictionManager(services, { pods: actors, volumes, recorder: { event() {} }, conditionsChanged() {} });
   manager.start(null);
   const run = (seconds) => { for (let i = 0; i < seconds; i += 1) clock.increment(1_000); };
-  return { evicted, skipped, calls, manager, run };
+  return { evicted, skipped, calls, removed, manager, run };
 }
 
 test('a full data disk costs no pod and no image that is on another disk', () => {
@@ -52,6 +53,17 @@ test('a full data disk costs no pod and no image that is on another disk', () =>
   assert.equal([node.evicted, node.calls, node.manager.active()], [[], [], ['DiskPressure']]);
   assert.is(node.skipped.length, 1);
   assert.match(node.skipped[0], 'low on ephemeral-storage (nodefs), but no pod is evicted');
+});
+
+test("finished pods' containers go first, if their status is stored and they are on the short disk", () => {
+  const done = { state: 'exited', finished: true }, bytes = { web: 95 * mib, done: 95 * mib, unreported: 95 * mib };
+  const reading = { signals: {}, disks: { nodefs: disk({ bytes }) } };
+  const node = startNode({ web: {}, done, elsewhere: done, unreported: { state: 'exited' } }, reading);
+  node.run(60);
+  assert.equal(node.removed, []);
+  Object.defineProperty(reading, 'signals', { get: () => ({ 'nodefs.available': short(node.removed.includes('done') ? -5 : 90) }) });
+  node.run(60);
+  assert.equal([node.removed, node.evicted, node.skipped], [['done'], [], []]);
 });
 
 test('the first victim is one that the shortage needs', () => {
