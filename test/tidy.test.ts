@@ -47,6 +47,7 @@ const entries = [
   /^bench\/kubernetes\/worker\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|differential(\/scheduler)?)\/main\.ts$/, /^test\/e2e\/fuzz-main\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/volumes\/worker-main\.ts$/,
+  /^runtime\/engines\/process\/planner-main\.ts$/,
   /^sim\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/rehearse\/worker\.ts$/,

@@ -8,16 +8,19 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { join } from 'node:path';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { ContainerFact, ContainerResources, RuntimeFailure } from '../../../cluster/ports.ts';
 import { createSizer } from '../../streams/flows/sizer.ts';
 import type { Resize } from '../../streams/flows/sizer.ts';
 import type { ControlGroups } from './cgroup.ts';
 import { createCollector } from './collector.ts';
-import { commandLine, findProgram } from './image.ts';
+import { commandLine, findProgram, programPaths } from './image.ts';
 import type { Builtins } from './image.ts';
 import { makeInput } from './input.ts';
-import { enterMounts } from './mount-namespace.ts';
+import { enterMounts, needsPlan, planMounts } from './mount-namespace.ts';
 import { hostPathOf } from './mount-plan.ts';
+import { lookUpPaths } from './path-lookup.ts';
+import { settlesWithin } from './planner.ts';
 import { findTool } from './shim.ts';
 import { isAlive, signalGroup } from '../../host/proc.ts';
 import type { ContainerRecord, Life, Records } from './record.ts';
@@ -58,7 +61,9 @@ export interface ProcessContainer {
   program(): number | null;
   /** All its output is in its log. */
   logEnded(): boolean;
-  /** How one more program is started in it; throws a `RuntimeError` where it can't be. */
+  /** How one more program is started in it. Rejects if it can't be, or if a volume doesn't respond. */
+  prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry>;
+  /** @deprecated Blocks the peer while a volume hangs. Use `prepareEntry`. */
   entry(place: Place, command: readonly string[]): Entry;
   /** Of its terminal, if it has one. */
   readonly resize: Resize;
@@ -77,6 +82,9 @@ export interface Entry {
   readonly groups: readonly string[];
   readonly oomScore: number;
 }
+
+/** Why a program can't be started, with the exit code that says so. */
+interface Obstacle { readonly code: number; readonly message: string }
 
 /** What a call fails with. */
 export class RuntimeError extends Error {
@@ -106,8 +114,11 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   const collector = createCollector(dir, initial.spec.tty);
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
-  let last = records.life(record).state, released = false, moreAtMs = 0;
+  let last = records.life(record).state, released = false, moreAtMs = 0, stops = 0;
   let drainTimer: NodeJS.Timeout | undefined;
+  const releasing = new AbortController();
+  /** Retries share these, so a hung volume holds one process for each container. */
+  let locating: Promise<string | Obstacle> | null = null, planning: Promise<string | null> | null = null;
   const mark = groups.unavailable ? processMark(dir) : null;
 
   function refresh(): void {
@@ -200,8 +211,13 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
       return;
     }
     beginWatching();
+    const command = commandLine(record.spec, machine.builtins), stopsBefore = stops;
+    const located = state !== 'created' ? null
+      : await unlessHung(locating ??= locate(place, command, releasing.signal).finally(() => { locating = null; }));
+    releasing.signal.throwIfAborted();
+    if (stops !== stopsBefore) throw new RuntimeError('RuntimeUnavailable', 'the container was stopped before it started');
     try {
-      if (state === 'created') launch(place);
+      if (located !== null && records.life(record).state === 'created') launch(prepare(place, command, located));
     } catch (error) {
       fail(126, `can't start the program: ${spawnProblem(error as NodeJS.ErrnoException)}`);
     }
@@ -212,8 +228,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (record.failed !== undefined) throw new RuntimeError('RunContainerError', record.failed.message);
   }
 
-  function launch(place: Place): void {
-    const found = prepare(place, commandLine(record.spec, machine.builtins));
+  function launch(found: Entry | Obstacle): void {
     if ('code' in found) return fail(found.code, found.message);
     const { tty, stdin } = record.spec;
     if (stdin || tty) makeInput(dir);
@@ -229,17 +244,37 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     child.unref();
   }
 
-  function prepare(
-    place: Place, [name = '', ...args]: readonly string[],
-  ): Entry | { readonly code: number; readonly message: string } {
-    const cwd = record.spec.workingDir === '' ? join(dir, 'work') : record.spec.workingDir;
-    const env = environment(record, dir, place);
-    const onHost = (path: string): string => hostPathOf(path, record.spec.mounts ?? []);
-    if (!existsSync(onHost(cwd))) return { code: 126, message: `chdir to cwd ("${cwd}"): no such file or directory` };
-    const program = findProgram(name, env['PATH'] ?? '', cwd, onHost);
-    if (program === null) {
-      return { code: 127, message: `exec: "${name}": executable file not found in $PATH` };
+  const workingDir = (): string => (record.spec.workingDir === '' ? join(dir, 'work') : record.spec.workingDir);
+  const onHost = (path: string): string => hostPathOf(path, record.spec.mounts ?? []);
+
+  /** Finds the program and plans the mounts. This is all that touches volumes, and other processes do it. */
+  async function locate(place: Place, [name = '']: readonly string[], signal: AbortSignal): Promise<string | Obstacle> {
+    const cwd = workingDir(), { mounts = [] } = record.spec;
+    const programs = programPaths(name, environment(record, dir, place)['PATH'] ?? '', cwd);
+    // A shell that waits for a dead server costs far less than a planner that does.
+    const awaited = needsPlan(dir, mounts) ? mounts.map(({ source }) => source) : [];
+    const answer = await lookUpPaths({ awaited, cwd: onHost(cwd), programs: programs.map(onHost) }, signal);
+    if (answer === 'no-cwd') return noWorkingDir(cwd);
+    if (answer === 'no-program') return noProgram(name);
+    if (needsPlan(dir, mounts)) {
+      const problem = await (planning ??= planMounts(dir, mounts, cwd, releasing.signal).finally(() => { planning = null; }));
+      if (problem !== null) return noMounts(problem);
     }
+    return programs[answer] ?? noProgram(name);
+  }
+
+  /** The container stays `created`, so the kubelet tries again without counting a restart. */
+  async function unlessHung<Value>(work: Promise<Value>): Promise<Value> {
+    if (await settlesWithin(work, volumeLimits.stallMs)) return work;
+    const paths = (record.spec.mounts ?? []).filter(({ optional }) => optional !== true).map(({ target }) => target);
+    const subject = paths.length === 0 ? 'the working directory or a directory in $PATH' : `a volume (${paths.join(', ')})`;
+    throw new RuntimeError('RuntimeUnavailable',
+      `${subject} has not responded for ${volumeLimits.stallMs / 1000} s; check the disk or server that holds it`);
+  }
+
+  function prepare(place: Place, [name = '', ...args]: readonly string[], program: string | Obstacle): Entry | Obstacle {
+    if (typeof program !== 'string') return program;
+    const cwd = workingDir(), env = environment(record, dir, place);
     if (program.includes('=')) {
       return { code: 126, message: `exec: "${program}": a path with "=" can't be executed` };
     }
@@ -257,20 +292,27 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     }
   }
 
-  function withMounts(plain: Entry): Entry | { readonly code: number; readonly message: string } {
+  function withMounts(plain: Entry): Entry | Obstacle {
     const { mounts = [] } = record.spec;
     if (mounts.length === 0) return plain;
     try {
       return { ...plain, cwd: '/', words: [...enterMounts(dir, mounts, plain.cwd), findTool('env'), ...plain.words] };
     } catch (error) {
-      return { code: 128, message: `can't mount the container's volumes: ${(error as Error).message}` };
+      return noMounts((error as Error).message);
     }
   }
 
+  async function prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry> {
+    const wanted = AbortSignal.any([signal, releasing.signal]);
+    const located = await unlessHung(locate(place, command, wanted));
+    wanted.throwIfAborted();
+    return entryOrThrow(prepare(place, command, located));
+  }
+
   function entry(place: Place, command: readonly string[]): Entry {
-    const found = prepare(place, command);
-    if ('code' in found) throw new RuntimeError('RunContainerError', found.message, false);
-    return found;
+    const [name = ''] = command, cwd = workingDir(), path = environment(record, dir, place)['PATH'] ?? '';
+    const located = existsSync(onHost(cwd)) ? findProgram(name, path, cwd, onHost) ?? noProgram(name) : noWorkingDir(cwd);
+    return entryOrThrow(prepare(place, command, located));
   }
 
   /** It can't be started: written down, so that it stays so. */
@@ -291,6 +333,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   }
 
   async function stop(graceMs: number): Promise<void> {
+    stops += 1;
     if (hasExited()) return;
     beginWatching();
     await until(() => records.life(record).state !== 'starting', startTimeoutMs);
@@ -311,6 +354,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   }
 
   async function destroy(): Promise<void> {
+    releasing.abort(new RuntimeError('NotFound', `no such container: ${id}`, false));
     const { shim } = records.life(record);
     signal('SIGKILL');
     await until(hasExited, killTimeoutMs);
@@ -348,16 +392,26 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   refresh();
   if (!hasExited() && last !== 'created' || last === 'exited' && !collector.done()) beginWatching();
   return {
-    id, record: () => record, fact, start, stop, update, destroy, refresh, program, logEnded, entry, resize,
+    id, record: () => record, fact, start, stop, update, destroy, refresh, program, logEnded, prepareEntry, entry, resize,
     onLog(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
     release() {
       released = true;
+      releasing.abort();
       unwatch();
     },
   };
+}
+
+const noWorkingDir = (cwd: string): Obstacle => ({ code: 126, message: `chdir to cwd ("${cwd}"): no such file or directory` });
+const noProgram = (name: string): Obstacle => ({ code: 127, message: `exec: "${name}": executable file not found in $PATH` });
+const noMounts = (why: string): Obstacle => ({ code: 128, message: `can't mount the container's volumes: ${why}` });
+
+function entryOrThrow(found: Entry | Obstacle): Entry {
+  if ('code' in found) throw new RuntimeError('RunContainerError', found.message, false);
+  return found;
 }
 
 /** Node's message for a NUL byte quotes the text around it, which may be a secret. */

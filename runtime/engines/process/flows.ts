@@ -89,10 +89,25 @@ export function createProcessFlows(options: ProcessFlowsOptions): ProcessFlows {
       case 'exec': {
         const container = options.container(target.container), place = options.placeOf(target.container);
         if (container === null || place === null) throw new Error(`no such container: ${target.container}`);
-        const entry = container.entry(place, target.command);
-        terminals += 1;
-        const terminal = target.tty ? join(options.dirOf(target.container), `terminal-${terminals}`) : null;
-        return started(execute({ flow, target, entry, terminal, credit, deliver, over, guard }));
+        const preparing = waiting(), abandoned = new AbortController();
+        const giveUp = (error: unknown): void => {
+          if (abandoned.signal.aborted) return;
+          abandoned.abort();
+          failed(error);
+        };
+        const held: OpenFlow & Killable = {
+          ...preparing.flow, close: () => abandoned.abort(), kill: () => giveUp(new Error('the container has exited')),
+        };
+        started(held);
+        container.prepareEntry(place, target.command, abandoned.signal).then((entry) => {
+          if (abandoned.signal.aborted) return;
+          terminals += 1;
+          const terminal = target.tty ? join(options.dirOf(target.container), `terminal-${terminals}`) : null;
+          const opened = execute({ flow, target, entry, terminal, credit: credit + preparing.granted(), deliver, over, guard });
+          started(opened);
+          for (const input of preparing.inputs) opened.input(input);
+        }).catch(giveUp);
+        return;
       }
       default: return unreachable(target);
     }
@@ -173,7 +188,7 @@ async function reachPod(place: Place, port: number): Promise<Socket> {
   }
 }
 
-/** What a client says while its connection is being made. */
+/** What a client says while its connection is being made or its program is being found. */
 function waiting() {
   const inputs: FlowInput[] = [];
   let closed = false, granted = 0;

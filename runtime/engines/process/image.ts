@@ -48,9 +48,13 @@ export function commandLine(spec: ContainerSpec, builtins: Builtins): readonly s
 export function findProgram(
   name: string, path: string, workingDir: string, onHost: (path: string) => string = (same) => same,
 ): string | null {
-  const candidates = name.includes('/') ? [isAbsolute(name) ? name : join(workingDir, name)]
+  return programPaths(name, path, workingDir).find((candidate) => isProgram(onHost(candidate))) ?? null;
+}
+
+/** Where a shell would look for the program, in order. */
+export function programPaths(name: string, path: string, workingDir: string): string[] {
+  return name.includes('/') ? [isAbsolute(name) ? name : join(workingDir, name)]
     : path.split(':').map((place) => join(isAbsolute(place) ? place : join(workingDir, place), name));
-  return candidates.find((candidate) => isProgram(onHost(candidate))) ?? null;
 }
 
 function isProgram(path: string): boolean {

@@ -1,12 +1,13 @@
 // Gives a process container its volumes in a mount namespace. Without root, that takes a user namespace too.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { apiAccessPath } from '../../../cluster/objects/volumes.ts';
 import type { ContainerMount } from '../../../cluster/ports.ts';
 import { planBinds } from './mount-plan.ts';
 import type { Bind } from './mount-plan.ts';
+import { planInHelper } from './planner.ts';
 import { findTool } from './shim.ts';
 import { quoted } from './terminal.ts';
 
@@ -60,16 +61,41 @@ export function openMountNamespaces(dir: string, log: (line: string) => void): M
 export function enterMounts(containerDir: string, mounts: readonly ContainerMount[], cwd: string): readonly string[] {
   const dir = join(containerDir, 'mounts');
   const script = join(dir, 'enter.sh');
-  if (!existsSync(script)) {
-    rmSync(dir, { recursive: true, force: true });
-    mkdirSync(join(dir, 'root'), { recursive: true });
-    if (isRoot() && mounts.some(({ target }) => target === apiAccessPath)) createSecretsDirectory();
-    const binds = planBinds(mounts, dir).map((bind) => ({ ...bind, target: join(dir, 'root', bind.target) }));
-    writeFileSync(join(dir, 'fstab'), binds.map(fstabLine).join(''));
-    writeFileSync(script, enterScript(dir, binds, cwd));
-  }
+  if (!existsSync(script)) writePlan(dir, planBinds(mounts, beginPlan(dir, mounts)), cwd);
   const user = isRoot() ? [] : ['--map-root-user'];
   return [findTool('unshare'), ...user, '--mount', '--propagation', 'slave', findTool('sh'), script];
+}
+
+/** Whether `enterMounts` would have to touch a volume. Optional mounts are files in the peer's own directories. */
+export function needsPlan(containerDir: string, mounts: readonly ContainerMount[]): boolean {
+  return mounts.some(({ optional }) => optional !== true) && !existsSync(join(containerDir, 'mounts', 'enter.sh'));
+}
+
+/** Makes the plan for `enterMounts` without blocking the peer. Resolves to why there can't be one, or to null. */
+export async function planMounts(
+  containerDir: string, mounts: readonly ContainerMount[], cwd: string, signal: AbortSignal,
+): Promise<string | null> {
+  signal.throwIfAborted();
+  const dir = join(containerDir, 'mounts');
+  const outcome = await planInHelper({ mounts, scratch: beginPlan(dir, mounts) }, signal);
+  signal.throwIfAborted();
+  if ('error' in outcome) return outcome.error;
+  writePlan(dir, outcome.value, cwd);
+  return null;
+}
+
+/** Returns a new directory for stand-ins, because the helper of a peer that was killed may still write to the last. */
+function beginPlan(dir: string, mounts: readonly ContainerMount[]): string {
+  rmSync(dir, { recursive: true, force: true });
+  mkdirSync(join(dir, 'root'), { recursive: true });
+  if (isRoot() && mounts.some(({ target }) => target === apiAccessPath)) createSecretsDirectory();
+  return mkdtempSync(join(dir, 'plan-'));
+}
+
+function writePlan(dir: string, planned: readonly Bind[], cwd: string): void {
+  const binds = planned.map((bind) => ({ ...bind, target: join(dir, 'root', bind.target) }));
+  writeFileSync(join(dir, 'fstab'), binds.map(fstabLine).join(''));
+  writeFileSync(join(dir, 'enter.sh'), enterScript(dir, binds, cwd));
 }
 
 /** Every pod mounts a token. Without this directory all of /run would get a stand-in, and hide the sockets made there. */

@@ -94,6 +94,11 @@ function cover(directory: string, standIn: string): Bind[] {
 }
 
 function createEntry(path: string, isDirectory: boolean): void {
-  if (isDirectory) mkdirSync(path);
-  else closeSync(openSync(path, 'wx'));
+  try {
+    if (isDirectory) mkdirSync(path);
+    else closeSync(openSync(path, 'wx'));
+  } catch (error) {
+    // Another container's plan may have created the same mount point meanwhile.
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || !existsSync(path)) throw error;
+  }
 }

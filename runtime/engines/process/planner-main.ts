@@ -1,0 +1,15 @@
+// The helper process of planner.ts. It exits when its peer hangs up.
+
+import { planBinds } from './mount-plan.ts';
+import type { PlanReply, PlanRequest } from './planner.ts';
+
+const send = (reply: PlanReply): void => void process.send?.(reply);
+
+process.on('message', ({ mounts, scratch }: PlanRequest) => {
+  try {
+    send({ value: planBinds(mounts, scratch) });
+  } catch (error) {
+    send({ error: (error as Error).message });
+  }
+});
+send('ready');
