@@ -19,10 +19,13 @@ interface Definition extends KubeObject {
   readonly status?: { readonly conditions?: readonly Condition[]; readonly acceptedNames?: { readonly kind?: string } };
 }
 
-export function auditIdentities({ plan, report }: AuditContext): Audit {
+export function auditIdentities({ plan, report, hasTrueClocks, nowMs }: AuditContext): Audit {
   return {
     committed(commit) {
-      for (const { object: request, before } of commit.of<CertificateSigningRequest>(resources.signingRequests)) {
+      for (const { type, object: request, before } of commit.of<CertificateSigningRequest>(resources.signingRequests)) {
+        if (type === 'DELETED' && commit.byLeader && hasTrueClocks && nowMs() < 3_600_000) {
+          report(oracle, `signing request ${nameOf(request)} is removed within an hour`);
+        }
         if (!request.status?.certificate || before?.status?.certificate) continue;
         const certificate = new X509Certificate(Buffer.from(request.status.certificate, 'base64'));
         const { expirationSeconds = Infinity, usages = [] } = request.spec ?? {};

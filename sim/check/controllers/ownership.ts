@@ -28,7 +28,7 @@ export interface OwnershipOracle {
 }
 
 /** Kinds that the leader's actors remove by age or with their member, and not by ownership. */
-const aged: readonly string[] = [resources.events, resources.nodes, resources.namespaces];
+const aged: readonly string[] = [resources.events, resources.nodes, resources.namespaces, resources.signingRequests];
 /** Kinds whose owners are no controllers: only the collector of garbage removes them. */
 const collected: readonly string[] = [resources.configMaps, resources.secrets];
 const orphan = 'orphan';
