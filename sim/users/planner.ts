@@ -97,9 +97,10 @@ function pod(random: Random, name: string): object {
   const policies = {
     nodeTaintsPolicy: pick(random, ['Honor', 'Ignore']), nodeAffinityPolicy: pick(random, ['Honor', 'Ignore']),
   };
+  const preference = { affinity: { nodeAffinity: soft({ preference: nodeTerm() }) } };
   const placement = pick(random, [
     {}, { affinity: { nodeAffinity: hard({ nodeSelectorTerms: [nodeTerm(), nodeTerm()] }) } },
-    { affinity: { nodeAffinity: soft({ preference: nodeTerm() }) } },
+    preference, preference,
     ...['podAffinity', 'podAntiAffinity'].flatMap((kind) => [
       { affinity: { [kind]: hard([term()]) } }, { affinity: { [kind]: soft({ podAffinityTerm: term() }) } },
     ]),
@@ -111,8 +112,11 @@ function pod(random: Random, name: string): object {
     { resources: { requests: { 'ephemeral-storage': '6Gi' } } },
     { ports: [{ containerPort: 80, hostPort: 7_000, protocol: pick(random, ['TCP', 'UDP']) }] },
   ]);
+  // Without a group, no other pod attracts it, so its own preference decides.
   return {
-    metadata: { name, labels: { group: group(), track: pick(random, ['stable', 'canary']) } },
+    metadata: {
+      name, labels: { ...placement !== preference && { group: group() }, track: pick(random, ['stable', 'canary']) },
+    },
     spec: {
       ...placement, ...maybe(random, { nodeSelector: { [zone]: `zone-${random.below(3)}` } }, 6),
       terminationGracePeriodSeconds: 0,
