@@ -43,6 +43,10 @@ export function createToldOracle(report: Report): ToldOracle {
     const { disruptionsAllowed: allowed = 0, currentHealthy = 0, disruptedPods = {} } = status ?? {};
     // None is always safe.
     if (allowed <= 0 || status?.observedGeneration !== generation) return;
+    // The rebalancer's eviction takes from the allowance without counting the pods again.
+    const before = (previous as PodDisruptionBudget | null)?.status;
+    const evicts = Object.keys(disruptedPods).some((name) => before?.disruptedPods?.[name] === undefined);
+    if (evicts && allowed < (before?.disruptionsAllowed ?? 0)) return;
     const moments = budgets.get(key) ?? [];
     const isTrue = moments.some(({ healthy, least }) => {
       const well = healthy.filter((name) => disruptedPods[name] === undefined).length;
