@@ -1,6 +1,7 @@
 // Writes a file so that readers, and the next start after a power cut, see either the old or the new contents.
 
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 export interface ReplaceOptions {
@@ -13,8 +14,7 @@ export interface ReplaceOptions {
 /** Leaves the file alone if it has these contents already. */
 export function replaceFile(path: string, data: string | Uint8Array, { mode = 0o600, durable = true }: ReplaceOptions = {}): void {
   if (existsSync(path) && readFileSync(path).equals(Buffer.from(data))) return;
-  // A name like `config.new` may be a user's file.
-  const draft = join(dirname(path), `.${basename(path)}.shoal-${process.pid}`);
+  const draft = draftOf(path);
   try {
     writeFileSync(draft, data, { mode, flush: durable });
     renameSync(draft, path);
@@ -30,3 +30,25 @@ export function replaceFile(path: string, data: string | Uint8Array, { mode = 0o
     closeSync(directory);
   }
 }
+
+/**
+ * For a file that the peer can afford to lose. A stalled disk then holds neither the event loop nor more than one
+ * thread. Only the latest text is written, and a failed write is made up for by the next.
+ */
+export function replacingInBackground(path: string): (text: string) => Promise<void> {
+  let waiting: string | null = null, written = Promise.resolve();
+  async function write(): Promise<void> {
+    const text = waiting ?? '', draft = draftOf(path);
+    waiting = null;
+    await writeFile(draft, text, { mode: 0o600 }).then(() => rename(draft, path))
+      .catch(() => rm(draft, { force: true })).catch(() => undefined);
+  }
+  return (text) => {
+    if (waiting === null) written = written.then(write);
+    waiting = text;
+    return written;
+  };
+}
+
+/** A name like `config.new` may be a user's file. */
+const draftOf = (path: string): string => join(dirname(path), `.${basename(path)}.shoal-${process.pid}`);

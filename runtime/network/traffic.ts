@@ -15,6 +15,7 @@ import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from '../host/command.ts';
 import { hostAddresses, readRoutes } from './podnetwork/host.ts';
+import { replacingInBackground } from '../host/replace-file.ts';
 import { openLeases } from './podnetwork/leases.ts';
 import type { Leases } from './podnetwork/leases.ts';
 import { dnsServerPort, kernelNames, tableName } from './podnetwork/names.ts';
@@ -120,7 +121,8 @@ export function createTraffic(options: TrafficOptions): Traffic {
     },
     openBridge(dir) {
       if (kernel === null) return null;
-      leases = openLeases(join(dir, 'pod-addresses'));
+      const file = join(dir, 'pod-addresses');
+      leases = openLeases(file, replacingInBackground(file));
       const loadRules = (): Promise<void> => {
         update();
         return kernel.rulesLoaded();

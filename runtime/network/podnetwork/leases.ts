@@ -21,15 +21,17 @@ export interface Leases {
   adopt(lease: Lease): void;
 }
 
-export function openLeases(file: string): Leases {
+export function openLeases(
+  file: string, save: (text: string) => unknown = (text) => replaceFile(file, text, { durable: false }),
+): Leases {
+  mkdirSync(dirname(file), { recursive: true });
   /** Least recently used first. */
   let leases = readLeases(file);
   const addressOf = (uid: string): string | undefined => leases.findLast((lease) => lease.uid === uid)?.ip;
 
   function renew(recent: readonly Lease[]): void {
     leases = [...leases.filter(({ ip }) => !recent.some((lease) => lease.ip === ip)), ...recent];
-    mkdirSync(dirname(file), { recursive: true });
-    replaceFile(file, leases.map(({ ip, uid }) => `${ip} ${uid}\n`).join(''), { durable: false });
+    save(leases.map(({ ip, uid }) => `${ip} ${uid}\n`).join(''));
   }
 
   function neverUsed(subnet: Subnet, busy: ReadonlySet<string>): string | undefined {
