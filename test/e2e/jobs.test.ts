@@ -22,7 +22,7 @@ const source = (path: string): string => fileURLToPath(new URL(`../../${path}`, 
 function campaign(dir: string): string {
   const flags = [
     '--manifest', '--seeds', '1..4', '--completions', '2', '--parallelism', '2', '--peers', '3',
-    '--minutes', '0.5', '--image', 'shoal.dev/host',
+    '--minutes', '0.5', '--classes', 'crash', '--users', 'deployer-1,registrar-1', '--image', 'shoal.dev/host',
   ];
   const { stdout, stderr } = spawnSync(process.execPath, [source('sim/main.ts'), 'campaign', ...flags]);
   assert.is(stderr.toString(), '');

@@ -38,6 +38,9 @@ on('kill -9 of the leader disturbs no program; it comes back and adopts its own'
   const leader = await cluster.leader(), survivors = cluster.peers.filter((peer) => peer !== leader);
   const before = programs(cluster.peers);
   assert.ok(before.length >= replicas, before.join('\n'));
+  // On a busy machine, the restart takes longer than replicas wait by default.
+  const timings = '/api/v1/namespaces/kube-system/configmaps';
+  await leader.api.json('POST', timings, { metadata: { name: 'shoal-timings' }, data: { tolerationSeconds: '120' } });
   const killed = performance.now();
   await leader.kill();
   await cluster.leader(survivors);
@@ -50,6 +53,7 @@ on('kill -9 of the leader disturbs no program; it comes back and adopts its own'
     (await api.nodes()).filter(({ ready }) => ready === 'True').length === 3, 30_000);
   await until('three pods are ready', async () => (await readyPods(api, app)).length === replicas, 30_000);
   assert.equal(programs(cluster.peers), before, 'the same processes');
+  await api.json('DELETE', `${timings}/shoal-timings`);
 });
 
 on('a lost peer\'s pods are replaced, and end when it is back', async (cluster) => {

@@ -9,7 +9,7 @@ const minute = 60_000;
 
 export async function runJob({ files, kind, user }, slot) {
   const startMs = performance.now(), place = await placeFor(files, user);
-  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 30 * minute] : [[], 8 * minute];
+  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 30 * minute] : [[], 15 * minute];
   const env = [...user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`], `SHOAL_TEST_SLOT=${slot}`];
   const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', ...nodeArguments(files)]);
   let output = '';

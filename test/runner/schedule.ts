@@ -2,8 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 
-/** Three light jobs fit, or a cluster and two light ones, or two clusters. */
-const capacity = 8, weights = { light: 2.5, cluster: 3, exclusive: 5 };
+/** Three light jobs fit, or a cluster and a light one, or two clusters. */
+const capacity = 8, weights = { light: 2.5, cluster: 4, exclusive: 5 };
 
 /** Calls `run(job, slot)` for each job. No two jobs that start peers have the same slot at the same time. */
 export async function runAll(jobs, run) {

@@ -70,7 +70,8 @@ test('help names every command, and each has its own', () => {
   assert.not.match(out, /^  worker/m);
 });
 
-const flags = '--peers 3 --minutes 1 --classes slow-disk,clocks';
+/** These tests are about the command, so a few quick users will do. */
+const flags = '--peers 3 --minutes 1 --classes slow-disk,clocks --users deployer-1,registrar-1,reader-1';
 
 test('without a command it runs a seed: the plan, events if wanted, the verdict', () => {
   const plain = sim(`--seed 7 ${flags}`);

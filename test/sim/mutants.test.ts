@@ -46,7 +46,7 @@ test('a process that has a mutant is not the clean one: the oracle that is named
 
 test('the hook without a mutant changes nothing; one that nobody knows ends the process', () => {
   const run = (flags: readonly string[], mutant: string) =>
-    spawnSync(process.execPath, [...flags, 'sim/main.ts', '--seed', '11', '--peers', '3', '--minutes', '1'],
+    spawnSync(process.execPath, [...flags, 'sim/main.ts', '--seed', '11', '--peers', '3', '--minutes', '1', '--users', 'deployer-1'],
       { encoding: 'utf8', env: { ...process.env, [mutantVariable]: mutant } });
   const hash = ({ stdout }: { stdout: string }): string | undefined => /^trace (\w+)$/m.exec(stdout)?.[1];
   const without = run([], ''), hooked = run(['--import', hook], '');

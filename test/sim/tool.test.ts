@@ -33,7 +33,7 @@ const folder = mkdtempSync(join(tmpdir(), 'shoal-sim-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Calm, so that what these tests say of a pass does not hang on what the simulator may find. */
-const small = drawPlan(7, { peers: 3, minutes: 1, classes: ['slow-disk', 'clocks'] });
+const small = drawPlan(7, { peers: 3, minutes: 1, classes: ['slow-disk', 'clocks'], users: ['deployer-1', 'registrar-1'] });
 const artefact: Artefact = {
   version: 1, plan: small, canary: 'spoil-state', mutant: null,
   violation: { oracle: 'state-digest', message: 'as it was', atMs: 1_000, event: 20 },
