@@ -71,6 +71,8 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   /** What the leader was told of this peer directly, and which leader. */
   let toldLeader = '';
   let unstoredBytes = 0;
+  /** Until then the incarnation is not on disk, and a crash could hand it out again. */
+  let isStarted = false;
 
   const appliedOf = (peer: PeerId): Index =>
     peer === core.self ? index(core.state.revision) : beatOf(membership, peer)?.applied ?? index(0);
@@ -94,7 +96,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
 
   function carryOut(effect: GossipEffect): void {
     switch (effect.type) {
-      case 'send': return hooks.send(effect.to, { kind: 'gossip', message: effect.message });
+      case 'send': return isStarted ? hooks.send(effect.to, { kind: 'gossip', message: effect.message }) : undefined;
       case 'arm': {
         const { timer } = effect;
         return core.arm(`gossip/${timer}`, effect.ms, () => gossip({ type: 'timer', timer }));
@@ -248,6 +250,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
     live: () => liveMembers(membership),
     heldBy: (peer) => (peer === core.self ? index(core.state.revision) : heldBy(membership, peer)),
     start() {
+      isStarted = true;
       beatDueMs = core.now();
       beat();
     },

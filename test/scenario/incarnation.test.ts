@@ -50,4 +50,20 @@ test('who lost its disk, and whose clock is behind, outdoes its old number once 
   }
 });
 
+test('a peer that restarts on a frozen disk says nothing until its incarnation is stored', () => {
+  const scene = createScene(calmPlan(26, 3)), { world } = scene;
+  scene.form();
+  scene.strike({ kind: 'frozen-disk', peer: 3, forMs: 60_000 });
+  scene.strike({ kind: 'crash', peers: [3], forMs: 15_000 });
+  scene.pass(20_000);
+  const { peer } = world.machine(3).life;
+  // A closed connection makes a peer probe the other side.
+  for (const other of [1, 2]) peer.deliver({ type: 'disconnected', peer: world.machine(other).id });
+  scene.pass(15_000);
+  assert.is(peer.phase(), 'recovering');
+  assert.is(scene.leader().life.peer.status().members.find(({ name }) => name === 'peer-3').liveness, 'dead');
+  scene.settle();
+  assert.is(world.violation(), null);
+});
+
 test.run();
