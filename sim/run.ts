@@ -185,6 +185,7 @@ const lineOf = ({ method, path }: SimRequest): string => `${method} ${path}`;
 export function viewOf({ machines, checker: { history, containers } }: World): ConvergenceView {
   return {
     history, containers, lost: machines.filter(({ lost }) => lost).map(({ name }) => name),
+    leaderWallMs: machines.find(({ life }) => life?.peer.log().role === 'leader')?.life?.clock.wallMs(),
     machines: machines.filter(({ lost }) => !lost).map(({ name, address, hostIP, life, traffic, host }) => {
       const caughtUp = life !== null && life.peer.phase() === 'running';
       return {

@@ -49,6 +49,7 @@ export interface ConvergenceView {
   readonly lost: readonly string[];
   /** Uids of pods on those machines that need not have been evicted yet. They count as stranded. */
   readonly tolerating?: ReadonlySet<string>;
+  readonly leaderWallMs?: number | undefined;
   readonly history: History;
   readonly containers: ContainersOracle;
 }
@@ -58,7 +59,7 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
   const { history: { state } } = view;
   const missing = cluster(view) ?? nodes(view, state) ?? namespaces(view, state)
     ?? workloads(view, state) ?? jobs(view, state) ?? pods(view, state) ?? services(state)
-    ?? running(view, state) ?? said(view, state) ?? routes(view, state) ?? unsettledSet(state, view.lost);
+    ?? running(view, state) ?? said(view, state) ?? routes(view, state) ?? unsettledSet(state, view.lost, view.leaderWallMs);
   if (missing !== null) return { oracle: 'converges', what: missing };
   const waiting = unplaced(state);
   if (waiting !== null) return { oracle: 'feasible-is-bound', what: waiting };

@@ -8,14 +8,21 @@ import { workloads } from '../../../cluster/objects/workloads.ts';
 import type { DaemonSet, Revisioned, StatefulSet } from '../../../cluster/objects/workloads.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { isAvailable } from '../facts/objects.ts';
 import { isWell } from '../facts/phases.ts';
 import { closedTo } from '../scheduling/feasible.ts';
 
-/** The first thing that is missing, or null. `lost` names the nodes that never return. */
-export function unsettledSet(state: State, lost: readonly string[]): string | null {
+/** A pod that becomes available later than this is on a node whose clock is wrong. */
+const clockAheadMs = 60_000;
+
+/** The first thing that is missing, or null. `lost` names the nodes that never return; `wallMs` is the leader's clock. */
+export function unsettledSet(state: State, lost: readonly string[], wallMs = Infinity): string | null {
+  // As in Kubernetes, `minReadySeconds` counts from the time that the node wrote, even if its clock is far ahead.
+  const isDue = (set: Revisioned): boolean =>
+    podsOf(state, set).every((pod) => !isWell(pod) || isAvailable(pod, set.spec.minReadySeconds, wallMs + clockAheadMs));
   const problems = [
-    ...list<StatefulSet>(state, workloads.statefulSets).map((set) => statefulProblem(state, set, lost)),
-    ...list<DaemonSet>(state, workloads.daemonSets).map((set) => daemonProblem(state, set, lost)),
+    ...list<StatefulSet>(state, workloads.statefulSets).filter(isDue).map((set) => statefulProblem(state, set, lost)),
+    ...list<DaemonSet>(state, workloads.daemonSets).filter(isDue).map((set) => daemonProblem(state, set, lost)),
   ];
   return problems.find((problem) => problem !== null) ?? null;
 }
