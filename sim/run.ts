@@ -156,13 +156,17 @@ export function awaitSilence(world: World, untilMs: number): void {
   if (missing !== null) world.report(missing.oracle, `after a while of silence: ${missing.what}`);
 }
 
-/** Events (the Kubernetes object) go when they are old, and fenced pods' Leases are renewed, whatever else happens. */
+/**
+ * Events (the Kubernetes object) go when they are old, and fenced pods' Leases are renewed, whatever else happens.
+ * A resize below the memory in use is retried, and reported, until the use falls.
+ */
 function writesSince(
   { checker: { history } }: World, index: number,
 ): { readonly entries: number; readonly written: readonly string[] } {
   const changes = history.changes().filter(({ revision }) => revision > index);
   const routine = changes.filter(({ type, key, object }) =>
     (type === 'DELETED' && splitKey(key).resource === resources.events)
+    || (type === 'MODIFIED' && 'reason' in object && object.reason === 'ResizeError')
     || (type === 'MODIFIED' && object.metadata.annotations?.[fencedPodAnnotation] !== undefined));
   const written = changes.filter((change) => !routine.includes(change))
     .map(({ type, key, revision }) =>
