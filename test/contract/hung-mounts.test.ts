@@ -5,7 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'uvu';
+import { suite, test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withRuntime } from './runtime-client.ts';
 
@@ -52,6 +52,9 @@ const inNamespace = ['--mount', '--propagation', 'private'];
 if (process.env['SHOAL_TEST_OWN_MOUNTS'] !== undefined) test.run();
 else if (process.geteuid?.() !== 0 || !existsSync('/dev/fuse') || spawnSync('unshare', [...inNamespace, 'sh', '-c', ': <> /dev/fuse']).status !== 0) {
   console.log('SKIP a hung file system needs root, FUSE and mount namespaces');
+  const skipped = suite();
+  skipped.skip('a hung volume on the process runtime');
+  skipped.run();
 } else {
   // If the runtime blocks its thread, no timer of that process can end the test.
   const { status } = spawnSync('unshare', [...inNamespace, process.execPath, ...process.execArgv, import.meta.filename],
