@@ -1,6 +1,6 @@
 // Three test hosts with Docker go through a restore, a power cut and a wiped directory. Needs root.
 
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
@@ -86,7 +86,8 @@ async function startAlone({ peers, peer, router }: HostCluster): Promise<void> {
 async function wipe(peer: HostPeer): Promise<void> {
   const home = dirname(peer.kubeconfig);
   await peer.stop('SIGKILL');
-  for (const name of ['log', 'tls', 'identity.key', 'settings.json']) rmSync(join(home, name), { recursive: true });
+  // Its pods still have mounts there, so the directory is moved away instead of deleted.
+  renameSync(home, `${home}.wiped`);
   await peer.start();
   await timed('a new peer reports the containers of a wiped one', async () => peer.log().includes('an earlier peer left'));
   await peer.stop();
