@@ -21,12 +21,14 @@ const env = {
 const run = async (cwd, program, ...args) => (await promisify(execFile)(program, args, { cwd, env })).stdout;
 
 // `shoal dev --hello` uses fixed ports, so it gets a network namespace of its own.
-const unshare = ['--net', ...process.getuid() === 0 ? [] : ['--map-root-user']];
-const canIsolate = spawnSync('unshare', [...unshare, 'ip', 'link', 'set', 'lo', 'up']).status === 0;
+const unshare = ['--net', ...process.getuid() === 0 ? [] : ['--map-root-user', '--mount']];
+// In a user namespace the peer takes itself for root, so it needs a /run that it may write.
+const setUp = `${process.getuid() === 0 ? '' : 'mount -t tmpfs tmpfs /run && '}ip link set lo up`;
+const canIsolate = spawnSync('unshare', [...unshare, 'sh', '-c', setUp]).status === 0;
 
 async function assertServesHello(shoal, cwd) {
   if (!canIsolate) return console.log('SKIP `shoal dev --hello`: this user can\'t create a network namespace');
-  const script = 'ip link set lo up && exec "$0" dev --hello --peers 2 --runtime process';
+  const script = `${setUp} && exec "$0" dev --hello --peers 2 --runtime process`;
   const dev = spawn('unshare', [...unshare, 'sh', '-c', script, shoal], { cwd, env }), exited = once(dev, 'exit');
   let output = '';
   for (const stream of [dev.stdout, dev.stderr]) stream.on('data', (data) => { output += data; });
@@ -38,6 +40,7 @@ async function assertServesHello(shoal, cwd) {
     dev.kill();
     await exited;
   }
+  assert.is(dev.exitCode, 0, output);
 }
 
 // An empty cache, because npm answers from a stale one when the registry is out of reach.

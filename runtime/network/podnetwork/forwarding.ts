@@ -3,7 +3,7 @@
 // Docker sets the policy of iptables' FORWARD chain to DROP, and an accept in another table can't override that.
 // So these few rules go into that chain itself, under whichever iptables backends are in use.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { attempt, run } from '../../host/command.ts';
 import { dnsMark, masqueradeMark } from './names.ts';
 import type { KernelNames } from './names.ts';
@@ -47,11 +47,18 @@ function acceptRules({ bridge, table }: KernelNames): ReadonlyMap<string, readon
   ]);
 }
 
+/** Merely listing a legacy table would create it. The file may be missing, or unreadable to a user namespace's root. */
+function hasLegacyFilterTable(): boolean {
+  try {
+    return readFileSync('/proc/net/ip_tables_names', 'utf8').includes('filter');
+  } catch {
+    return false;
+  }
+}
+
 /** A chain under each backend, by program. A chain that is empty and accepts everything is left out. */
 async function listChain(chain: string): Promise<ReadonlyMap<string, string>> {
-  const legacyTables = '/proc/net/ip_tables_names';
-  // Merely listing a legacy table would create it.
-  const usesLegacy = existsSync(legacyTables) && readFileSync(legacyTables, 'utf8').includes('filter');
+  const usesLegacy = hasLegacyFilterTable();
   const chains = new Map<string, string>();
   for (const backend of usesLegacy ? ['iptables-nft', 'iptables-legacy'] : ['iptables-nft']) {
     // Some distributions ship one backend, under the plain name only.
