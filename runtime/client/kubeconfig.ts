@@ -58,10 +58,6 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   };
 }
 
-export function kubeconfigEndpoint(path: string, contextName: string | undefined): Endpoint {
-  return endpointOf({ kubeconfig: path, ...contextName === undefined ? {} : { context: contextName } });
-}
-
 const serverOf = ({ cluster }: Context): string => textAt(cluster.fields, 'server');
 
 /**

@@ -1,0 +1,8 @@
+// `endpointOf` has taken the place of `kubeconfigEndpoint`.
+
+import { endpointOf } from '../../../../../runtime/client/kubeconfig.ts';
+import type { Endpoint } from '../../../../../runtime/client/kubeconfig.ts';
+
+export function kubeconfigEndpoint(path: string, contextName: string | undefined): Endpoint {
+  return endpointOf({ kubeconfig: path, ...contextName === undefined ? {} : { context: contextName } });
+}
