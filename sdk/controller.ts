@@ -47,6 +47,12 @@ export interface Driver {
   deleted(uid: string): void;
 }
 
+/** Told how the user's code fares with each object. A machine succeeds by finishing, or by running for a while. */
+export interface ControllerObserver {
+  succeeded(object: KubeObject): void;
+  failed(object: KubeObject, error: unknown): void;
+}
+
 export function defineController<T extends KubeObject = KubeObject>(controller: Controller<T>): Controller<T> {
   const error = controllerError(controller);
   if (error !== null) throw new TypeError(error);

@@ -1,14 +1,16 @@
 // The work queue behind a reconcile function. It holds each object at most once.
 
 import type { KubeObject } from '../cluster/objects/types.ts';
-import type { ControllerContext, Driver, ReconcileController } from './controller.ts';
+import type { ControllerContext, ControllerObserver, Driver, ReconcileController } from './controller.ts';
 import { messageOf } from './environment.ts';
 import type { Cancel, Clock } from './environment.ts';
 import { retryDelayMs, sdkLimits } from './limits.ts';
 
 interface Item { object: KubeObject; failures: number; cancelRequeue?: Cancel }
 
-export function createReconciler(controller: ReconcileController, context: ControllerContext, clock: Clock): Driver {
+export function createReconciler(
+  controller: ReconcileController, context: ControllerContext, clock: Clock, observer?: ControllerObserver,
+): Driver {
   const items = new Map<string, Item>();
   const queued = new Set<Item>();
   const running = new Set<Item>();
@@ -42,10 +44,12 @@ export function createReconciler(controller: ReconcileController, context: Contr
     try {
       const result = await controller.reconcile(structuredClone(item.object), context);
       item.failures = 0;
+      observer?.succeeded(item.object);
       return result?.requeueAfterMs;
     } catch (error) {
       context.log(`reconciling ${item.object.metadata.name}: ${messageOf(error)}; retrying`);
       item.failures += 1;
+      observer?.failed(item.object, error);
       return retryDelayMs(item.failures - 1);
     }
   }

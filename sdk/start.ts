@@ -2,7 +2,7 @@
 
 import type { KubeObject } from '../cluster/objects/types.ts';
 import { createClient } from './client.ts';
-import type { Controller, ControllerContext } from './controller.ts';
+import type { Controller, ControllerContext, ControllerObserver } from './controller.ts';
 import { sleep } from './environment.ts';
 import type { Environment } from './environment.ts';
 import { runInformer } from './informer.ts';
@@ -15,14 +15,16 @@ export interface RunningController {
   stop(): void;
 }
 
-export function startController(controller: Controller, surroundings: Environment): RunningController {
+export function startController(
+  controller: Controller, surroundings: Environment, observer?: ControllerObserver,
+): RunningController {
   const environment = revocable(surroundings);
   const { clock, random, log } = environment;
   const client = createClient(environment.transport, controller.name);
   const context: ControllerContext = { client, random, log, now: () => clock.now(), sleep: (ms) => sleep(clock, ms) };
   const driver = 'machine' in controller
-    ? createSupervisor(controller, context, clock)
-    : createReconciler(controller, context, clock);
+    ? createSupervisor(controller, context, clock, observer)
+    : createReconciler(controller, context, clock, observer);
   const objects = new Map<string, KubeObject>();
 
   function track(object: KubeObject, deleted: boolean): void {

@@ -3,14 +3,19 @@
 import { createActor } from 'xstate';
 import type { AnyActorRef } from 'xstate';
 import type { KubeObject } from '../cluster/objects/types.ts';
-import type { ControllerContext, Driver, MachineController } from './controller.ts';
+import type { ControllerContext, ControllerObserver, Driver, MachineController } from './controller.ts';
 import { messageOf } from './environment.ts';
 import type { Cancel, Clock } from './environment.ts';
 import { retryDelayMs, sdkLimits } from './limits.ts';
 
-interface Child { object: KubeObject; failures: number; actor?: AnyActorRef; cancelRestart?: Cancel }
+interface Child { object: KubeObject; failures: number; failedAfterMs?: number; actor?: AnyActorRef; cancelRestart?: Cancel }
 
-export function createSupervisor({ machine }: MachineController, context: ControllerContext, clock: Clock): Driver {
+/** A machine that has run this long, and well past the point where it last failed, counts as a success. */
+const steadyMs = 2_000;
+
+export function createSupervisor(
+  { machine }: MachineController, context: ControllerContext, clock: Clock, observer?: ControllerObserver,
+): Driver {
   const children = new Map<string, Child>();
   const actorClock = {
     setTimeout: (work: () => void, ms: number): Cancel => clock.after(ms, work),
@@ -21,8 +26,14 @@ export function createSupervisor({ machine }: MachineController, context: Contro
     const startedMs = clock.now();
     const input = { ...context, object: structuredClone(child.object) };
     child.actor = createActor(machine, { clock: actorClock, input });
+    const succeed = (): void => observer?.succeeded(child.object);
+    const cancelSuccess = observer && clock.after(steadyMs + 2 * (child.failedAfterMs ?? 0), succeed);
     child.actor.subscribe({
+      complete: succeed,
       error(error) {
+        cancelSuccess?.();
+        child.failedAfterMs = clock.now() - startedMs;
+        observer?.failed(child.object, error);
         context.log(`the machine for ${child.object.metadata.name} failed: ${messageOf(error)}; restarting it`);
         if (clock.now() - startedMs > sdkLimits.retryMsMax) child.failures = 0;
         child.cancelRestart = clock.after(retryDelayMs(child.failures), () => start(child));

@@ -4,6 +4,7 @@ import { scenarioCsv, scenarioPage, scenarioText } from '../output/scenario.ts';
 import { plural } from '../output/table.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import { runLoaded } from '../runner/run.ts';
+import type { RunProgress } from '../runner/run.ts';
 import { loadScenario } from '../scenario/load.ts';
 import { writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
@@ -15,6 +16,9 @@ interface ScenarioFlags extends OutputFlags {
   readonly keepGoing?: boolean;
 }
 
+/** Without a terminal, progress is printed about every ten seconds. */
+const plainProgressTicks = 10;
+
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const scenario = await loadScenario(file);
   const [first, last] = flags.seeds ?? [flags.seed ?? scenario.seed, flags.seed ?? scenario.seed];
@@ -25,7 +29,16 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   let runs = 0;
   for (let seed = first; seed <= last && (failed.length === 0 || flags.keepGoing === true); seed += 1) {
     progress.show(`${bar(runs, last - first + 1)} seed ${seed}, ${failed.length} failed`, null);
-    const result = await runLoaded(scenario, { seed }).finally(progress.end);
+    let ticks = 0;
+    const onProgress = ({ elapsedMs, pods }: RunProgress): void => {
+      const phase = elapsedMs === null ? 'starting the applications'
+        : `${Math.floor(elapsedMs / 1000)} of ${scenario.durationMs / 1000} s simulated`;
+      const text = `seed ${seed}: ${phase}, ${plural(pods, 'pod')}`;
+      ticks += 1;
+      const done = runs + (elapsedMs ?? 0) / scenario.durationMs;
+      progress.show(`${bar(done, last - first + 1)} ${text}`, ticks % plainProgressTicks === 0 ? text : null);
+    };
+    const result = await runLoaded(scenario, { seed, onProgress }).finally(progress.end);
     if (flags.output === 'json') console.log(JSON.stringify(result, null, flags.seeds === undefined ? 2 : 0));
     if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: runs === 0 }));
     if (failed.length === 0) shown = result;

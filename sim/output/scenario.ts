@@ -24,6 +24,7 @@ export function scenarioText(result: ScenarioResult): string {
     [`${result.name}: ${summary(result)}`, ...indented([...faults, ...hidden > 0 ? [`and ${hidden} more`] : []])],
     result.applications.length === 0 ? [] : textTable(measureRows(result, (title) => title.toUpperCase())).split('\n'),
     [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}`],
+    controllerLines(result).map((line) => `Controller ${line}`),
     result.warnings.map((warning) => `Warning: ${warning}`),
     log.length === 0 ? [] : ['Controller log:', ...indented(log)],
     result.expectations.map(({ passed, expected, actual }) => `${passed ? 'PASS' : 'FAIL'}  ${expected} (${actual})`),
@@ -60,6 +61,7 @@ export function scenarioPage(result: ScenarioResult): string {
     ${listSection('Expectations', result.expectations.map(({ passed, expected, actual }) =>
       html`${verdict(passed)} ${expected} <span class="muted">(${actual})</span>`))}
     ${listSection('Warnings', result.warnings)}
+    ${listSection('Controllers', controllerLines(result))}
     ${listSection('Faults', faultLines(result))}
     ${listSection('Controller log', logLines(result))}`);
 }
@@ -72,13 +74,18 @@ function seconds(value: number | null): string {
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 const logLines = ({ log }: ScenarioResult): string[] => log.map(({ at, message }) => `${at.toFixed(3)} s  ${message}`);
 
+const controllerLines = ({ controllers = [] }: ScenarioResult): string[] =>
+  controllers.map(({ name, writes, errors, lastError }) =>
+    `${name}: ${plural(writes, 'write')}, ${plural(errors, 'error')}${lastError === null ? '' : `; the last: ${lastError}`}`);
+
 const summary = ({ seed, durationSeconds, faults }: ScenarioResult): string =>
   `seed ${seed}, ${seconds(durationSeconds)} simulated, ${plural(faults.length, 'fault')}`;
 
 function faultLines({ faults, durationSeconds }: ScenarioResult): string[] {
   return faults.map(({ action, target, nodes, from, to }) => {
     const which = target === `node ${nodes.join()}` ? '' : ` (${nodes.join(', ')})`;
-    return `at ${seconds(from)} ${action} ${target}${which}${to < durationSeconds ? ` for ${seconds(to - from)}` : ''}`;
+    const length = from < to && to < durationSeconds ? ` for ${seconds(to - from)}` : '';
+    return `at ${seconds(from)} ${action} ${target}${which}${length}`;
   });
 }
 

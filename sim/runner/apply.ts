@@ -5,11 +5,12 @@ import { at } from '../../cluster/objects/fields.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { YamlPath } from '../../cluster/objects/yaml.ts';
 import { get } from '../../cluster/state/query.ts';
-import { ApiError } from '../../sdk/client.ts';
+import { ApiError, nullIfMissing } from '../../sdk/client.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import { BadInput } from '../artefact.ts';
 import { scenarioLimits } from '../scenario/limits.ts';
 import type { Manifest } from '../scenario/manifests.ts';
+import { checkSize } from '../scenario/size.ts';
 import { isWorkload } from './applications.ts';
 import type { Cluster } from './cluster.ts';
 
@@ -32,13 +33,13 @@ export async function applyManifests(
     return isWorkload(object) ? 'workloads' : 'others';
   });
   const definitions = [...missingNamespaces(cluster, manifests), ...stages.definitions ?? []];
-  for (const manifest of definitions) await send(cluster, manifest, 'apply');
+  for (const manifest of definitions) await writeManifest(cluster, manifest, 'apply');
   if (definitions.length > 0) await cluster.sleep(establishMs);
-  for (const manifest of stages.others ?? []) await send(cluster, manifest, 'apply');
+  for (const manifest of stages.others ?? []) await writeManifest(cluster, manifest, 'apply');
   const { workloads = [] } = stages;
   const batchSize = verb === 'create' ? createdAtOnceMax : 1;
   for (let first = 0; first < workloads.length; first += batchSize) {
-    await Promise.all(workloads.slice(first, first + batchSize).map((manifest) => send(cluster, manifest, verb)));
+    await Promise.all(workloads.slice(first, first + batchSize).map((each) => writeManifest(cluster, each, verb)));
   }
 }
 
@@ -52,14 +53,35 @@ function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Ma
     }));
 }
 
-async function send(cluster: Cluster, { object, locate }: Manifest, verb: 'apply' | 'create'): Promise<void> {
+/** Rejects with `BadInput`, which names the field's line, if the API refuses the write. */
+export async function writeManifest(
+  cluster: Cluster, { object, locate }: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete',
+): Promise<void> {
+  if (verb !== 'delete') checkSize(cluster.spec.nodes, { object, locate });
   const method = object.metadata.name === undefined ? 'create' : verb;
   try {
-    await retrying(cluster, () => cluster.client[method](scoped(cluster, object)));
+    await retrying<unknown>(cluster, () => method === 'patch'
+      ? mergeInto(cluster, scoped(cluster, object))
+      : cluster.client[method](scoped(cluster, object)));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     throw new BadInput(`${locate(fieldAtFault(error, object))}: ${error.message}`);
   }
+}
+
+/** A strategic merge patch, as kubectl's default, or a JSON merge patch for custom resources, which have no other. */
+async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void> {
+  const { namespace, name = '' } = object.metadata;
+  const url = `${await client.pathOf(object, namespace || 'default')}/${encodeURIComponent(name)}`;
+  const send = (path: string, type: string): Promise<unknown> =>
+    client.request('PATCH', `${path}?fieldManager=shoal-sim&fieldValidation=Strict`, object, `application/${type}+json`);
+  const merge = (path: string): Promise<unknown> => send(path, 'strategic-merge-patch').catch((error: unknown) => {
+    if (error instanceof ApiError && error.code === 415) return send(path, 'merge-patch');
+    throw error;
+  });
+  await merge(url);
+  // A kind without this subresource has taken its status already.
+  if ('status' in object) await merge(`${url}/status`).catch(nullIfMissing);
 }
 
 /** Charts often put a namespace on cluster-scoped objects. kubectl drops it. */
@@ -71,7 +93,8 @@ function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
 function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {
   if (reason === 'NoKindMatch') return ['kind'];
   const named = /unknown field "([^"]+)"|struct field \w*\.(\S+)| \.(\S+): /.exec(message)?.slice(1).find(Boolean);
-  const steps = (details?.causes?.[0]?.field ?? named ?? '').match(/(?<=\[)[^\]]+|[^.[\]]+/g) ?? [];
+  const cause = details?.causes?.[0]?.field;
+  const steps = ((cause === 'patch' ? named : cause) ?? named ?? '').match(/(?<=\[)[^\]]+|[^.[\]]+/g) ?? [];
   let value = object;
   return steps.map((step) => {
     const key = Array.isArray(value) ? indexIn(value, step) : step;

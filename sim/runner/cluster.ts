@@ -33,6 +33,8 @@ interface ClusterEvents {
   containers: [pod: Pod];
   /** Just before a fault takes effect on these nodes, and when it is over. */
   fault: [nodes: readonly string[], phase: 'begin' | 'end'];
+  /** Just before a fault hits this pod alone. */
+  podFault: [pod: Pod];
   /** `offline` changed. */
   reachability: [];
 }

@@ -1,12 +1,6 @@
 // Judges a run against the expectations of its scenario and the checks passed in code.
 
-import { registryOf } from '../../cluster/api/routing/registry.ts';
-import { nameOfResource } from '../../cluster/api/routing/route.ts';
-import { matchesRequirements, parseLabelSelector } from '../../cluster/objects/selector.ts';
 import type { KubeObject } from '../../cluster/objects/types.ts';
-import { list } from '../../cluster/state/query.ts';
-import type { State } from '../../cluster/state/state.ts';
-import type { Kind } from '../../sdk/client.ts';
 import { messageOf } from '../../sdk/environment.ts';
 import { BadInput } from '../artefact.ts';
 import type { Locate } from '../scenario/file.ts';
@@ -15,11 +9,10 @@ import type { Cluster } from './cluster.ts';
 import type { Measures } from './measure.ts';
 import { displayName } from './result.ts';
 import type { ApplicationResult, ExpectationResult } from './result.ts';
+import { selectObjects, unknownKind } from './select.ts';
+import type { ObjectQuery } from './select.ts';
 
-export interface ObjectQuery extends Kind {
-  readonly namespace?: string | undefined;
-  readonly selector?: string | undefined;
-}
+export type { ObjectQuery };
 
 /** The committed state of the cluster. Don't modify the objects. */
 export interface ClusterView { list<T extends KubeObject>(query: ObjectQuery): T[] }
@@ -43,7 +36,7 @@ export function watchExpectation(cluster: Cluster, expectation: Expectation, loc
 export function watchCheck(cluster: Cluster, expected: string, check: Check, when: 'always' | 'finally'): Judge {
   const view: ClusterView = {
     list: <T>(query: ObjectQuery) => {
-      const objects = select(cluster.state(), query);
+      const objects = selectObjects(cluster.state(), query);
       if (objects === null) throw new Error(unknownKind(query));
       return objects as T[];
     },
@@ -98,7 +91,7 @@ function watchObjects(
   cluster: Cluster, query: ObjectQuery, limits: Expectation, locate: Locate,
 ): () => ExpectationResult[] {
   const subject = `${query.kind} objects${query.selector === undefined ? '' : ` with ${query.selector}`}`;
-  const count = (): number | undefined => select(cluster.state(), query)?.length;
+  const count = (): number | undefined => selectObjects(cluster.state(), query)?.length;
   let most = count() ?? 0;
   cluster.events.on('commit', (changes) => {
     if (changes.some(({ object }) => object.kind === query.kind)) most = Math.max(most, count() ?? 0);
@@ -112,17 +105,6 @@ function watchObjects(
   };
 }
 
-/** Null if the cluster doesn't serve the kind. */
-function select(state: State, { apiVersion, kind, namespace, selector = '' }: ObjectQuery): KubeObject[] | null {
-  const resource = registryOf(state).byKind(apiVersion, kind);
-  if (resource === null) return null;
-  const parsed = parseLabelSelector(selector);
-  if (!parsed.ok) throw new Error(`"${selector}" is not a label selector`);
-  return list(state, nameOfResource(resource), namespace)
-    .filter(({ metadata }) => matchesRequirements(parsed.value, metadata.labels));
-}
-
-const unknownKind = ({ apiVersion, kind }: Kind): string => `the cluster has no kind "${kind}" in ${apiVersion}`;
 const inSeconds = (ms: number | undefined): number | undefined => ms === undefined ? undefined : ms / 1000;
 
 function atMost(subject: string, value: number, limit: number | undefined, unit = ''): ExpectationResult[] {

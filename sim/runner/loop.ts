@@ -15,6 +15,9 @@ export interface Loop extends Clock {
   drive<T>(task: Promise<T>): Promise<T>;
 }
 
+/** Between batches, real timers and signal handlers get their turn. */
+const stepsAtOnceMax = 2_000;
+
 export function createLoop(world: World): Loop {
   const { heap } = world;
   let woken = false;
@@ -40,7 +43,7 @@ export function createLoop(world: World): Loop {
         if (errors.length > 0) throw errors[0];
         if (done) return task;
         woken = false;
-        while (!woken && heap.step());
+        for (let steps = 0; steps < stepsAtOnceMax && !woken && heap.step(); steps += 1);
         const crash = world.violation();
         if (crash !== null) throw new Error(`a simulated peer crashed; please report this bug: ${crash.message}`);
       }

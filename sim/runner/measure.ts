@@ -51,6 +51,10 @@ export function startMeasuring(cluster: Cluster): () => Measures {
     const workload = applicationOf(cluster.state(), pod);
     if (workload !== null) recount(workload);
   });
+  cluster.events.on('podFault', (pod) => {
+    const workload = applicationOf(cluster.state(), pod);
+    if (workload !== null) recount(workload).blame(elapsedMs());
+  });
   cluster.events.on('reachability', () => tracked.forEach(({ workload }) => recount(workload)));
   cluster.events.on('fault', (nodes, phase) => {
     for (const { workload, tally } of tracked.values()) {

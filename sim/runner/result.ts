@@ -15,6 +15,7 @@ export interface ScenarioResult {
   readonly applications: readonly ApplicationResult[];
   readonly faults: readonly FaultResult[];
   readonly expectations: readonly ExpectationResult[];
+  readonly controllers: readonly ControllerResult[];
   readonly warnings: readonly string[];
   /** The last lines that controllers logged. Those from start-up have negative times. */
   readonly log: readonly { readonly at: number; readonly message: string }[];
@@ -33,6 +34,15 @@ export interface FaultResult extends Interval {
 }
 
 export interface ExpectationResult { readonly expected: string; readonly actual: string; readonly passed: boolean }
+
+export interface ControllerResult {
+  readonly name: string;
+  /** Requests other than reads that reached the API. */
+  readonly writes: number;
+  /** Calls of `reconcile` that threw, or failures of its machines. */
+  readonly errors: number;
+  readonly lastError: string | null;
+}
 
 export interface ApplicationResult {
   readonly namespace: string;

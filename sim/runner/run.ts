@@ -28,7 +28,17 @@ export interface RunOptions {
   readonly always?: Readonly<Record<string, Check>>;
   /** Checks that must hold at the end. */
   readonly finally?: Readonly<Record<string, Check>>;
+  /** Called about once a real second. */
+  readonly onProgress?: (progress: RunProgress) => void;
 }
+
+export interface RunProgress {
+  /** Simulated time since the applications started. Null until they have. */
+  readonly elapsedMs: number | null;
+  readonly pods: number;
+}
+
+const progressMs = 1_000;
 
 /** Resolves whether or not the expectations held; see `passed`. Rejects with `BadInput` if the scenario is wrong. */
 export async function runScenario(source: ScenarioSource, options: RunOptions = {}): Promise<ScenarioResult> {
@@ -38,10 +48,19 @@ export async function runScenario(source: ScenarioSource, options: RunOptions = 
 export function runLoaded(scenario: Scenario, options: RunOptions): Promise<ScenarioResult> {
   const { seed = scenario.seed } = options;
   if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
-  return withCluster({ ...scenario, seed }, (cluster) => play(cluster, scenario, options));
+  let stopProgress = (): void => {};
+  return withCluster({ ...scenario, seed }, (cluster) => {
+    let originMs: number | null = null;
+    const timer = setInterval(() => options.onProgress?.({
+      elapsedMs: originMs === null ? null : cluster.nowMs() - originMs,
+      pods: list(cluster.state(), resources.pods).length,
+    }), progressMs).unref();
+    stopProgress = () => clearInterval(timer);
+    return play(cluster, scenario, options, () => { originMs = cluster.nowMs(); });
+  }).finally(() => stopProgress());
 }
 
-async function play(cluster: Cluster, scenario: Scenario, options: RunOptions): Promise<ScenarioResult> {
+async function play(cluster: Cluster, scenario: Scenario, options: RunOptions, onReady: () => void): Promise<ScenarioResult> {
   await prepareNodes(cluster);
   await applyManifests(cluster, scenario.manifests);
   const judges = [
@@ -51,19 +70,21 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions): 
       Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when))),
   ];
   const log: { atMs: number; message: string }[] = [];
-  for (const controller of scenario.controllers) {
-    hostController(cluster, controller, (message) => {
-      if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
-    });
-  }
+  const controllers = scenario.controllers.map((controller) => hostController(cluster, controller, (message) => {
+    if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
+  }));
   await settle(cluster);
   const warnings = setupWarnings(cluster, scenario);
 
+  onReady();
   const originMs = cluster.nowMs();
   const measured = startMeasuring(cluster);
   const timeline = await playTimeline(cluster, scenario);
   const measures = measured();
-  const expectations = judges.flatMap((judge) => judge(measures));
+  const verdicts = controllers.map((verdict) => verdict());
+  const expectations = [
+    ...judges.flatMap((judge) => judge(measures)), ...timeline.expectations, ...verdicts.flatMap(({ failures }) => failures),
+  ];
   return {
     name: scenario.name,
     seed: cluster.spec.seed,
@@ -72,7 +93,10 @@ async function play(cluster: Cluster, scenario: Scenario, options: RunOptions): 
     ...measures,
     faults: timeline.faults,
     expectations,
-    warnings: [...warnings, ...timeline.warnings, ...imageWarnings(cluster, scenario)],
+    controllers: verdicts.map(({ result }) => result),
+    warnings: [
+      ...warnings, ...timeline.warnings, ...verdicts.flatMap((each) => each.warnings), ...imageWarnings(cluster, scenario),
+    ],
     log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
     placements: placementsOf(cluster),
     trace: cluster.world.hash(),

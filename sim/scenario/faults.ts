@@ -7,13 +7,15 @@ import { BadInput } from '../artefact.ts';
 import { scenarioLimits } from './limits.ts';
 import { zoneOf, zonesOf } from './nodes.ts';
 import type { ScenarioNode } from './nodes.ts';
+import { isPodTarget, podTarget } from './pod-target.ts';
 import { duration, positiveDuration } from './values.ts';
 
 export const faultActions = ['kill', 'shutdown', 'crash', 'pause', 'isolate', 'drain'] as const;
 export type FaultAction = (typeof faultActions)[number];
 
-const notTarget = 'expected "node NAME", "zone NAME", "group NAME", "leader", "random node", "random zone" or "all"';
-const target = z.string().regex(/^((node|zone|group) \S+|leader|random (node|zone)|all)$/, notTarget);
+const notTarget = 'expected "node NAME", "zone NAME", "group NAME", "leader", "random node", "random zone", "all" or '
+  + '"pod NAME"';
+const target = z.string().regex(/^((node|zone|group|pod) \S+|leader|random (node|zone)|all)$/, notTarget);
 const targets = z.union([target, z.array(target).min(1)], notTarget).optional();
 
 export interface FaultRule {
@@ -32,9 +34,9 @@ export const faultRule = z.strictObject({
   for: positiveDuration.optional().describe('How long it lasts. Without this it is permanent.'),
   every: positiveDuration.optional().describe('Repeat at random times drawn from the seed, this far apart on average.'),
   until: duration.optional().describe('When the repetitions stop.'),
-  kill: targets.describe('Cut the power.'),
+  kill: targets.describe('Cut the power, or delete a pod with no grace period.'),
   shutdown: targets.describe('Stop the peer cleanly, then switch the node off.'),
-  crash: targets.describe('Kill the peer process. Containers keep running.'),
+  crash: targets.describe("Kill the peer process, while containers keep running; or kill a pod's containers."),
   pause: targets.describe('Freeze the peer process. Containers keep running.'),
   isolate: targets.describe('Cut these nodes off from the other nodes and from clients.'),
   drain: targets.describe('Cordon the nodes and evict their pods, within disruption budgets.'),
@@ -48,9 +50,15 @@ export const faultRule = z.strictObject({
   if (fault.at === undefined && fault.every === undefined) return reject('say when it happens, with "at" or "every"');
   if (fault.until !== undefined && fault.every === undefined) return reject('"until" needs "every"; use "for" instead');
   if ((fault.until ?? Infinity) <= (fault.at ?? 0)) return reject('"until" must be later than "at"');
+  const named = [fault[action] ?? []].flat(), pods = named.filter(isPodTarget);
+  if (pods.length > 0) {
+    if (action !== 'kill' && action !== 'crash') return reject('a pod can only be the target of "kill" or "crash"');
+    if (pods.length < named.length) return reject('give pods and nodes a fault each');
+    if (fault.for !== undefined) return reject('"for" does not apply to a pod, which is replaced or restarted as usual');
+    for (const issue of pods.flatMap((pod) => podTarget.safeParse(pod).error?.issues ?? [])) reject(issue.message);
+  }
   return {
-    action, targets: [fault[action] ?? []].flat(), atMs: fault.at ?? 0, forMs: fault.for ?? null,
-    everyMs: fault.every, untilMs: fault.until,
+    action, targets: named, atMs: fault.at ?? 0, forMs: fault.for ?? null, everyMs: fault.every, untilMs: fault.until,
   };
 });
 
@@ -105,6 +113,7 @@ export function targetNodes(wanted: string, nodes: readonly ScenarioNode[]): Sce
 /** Why the target matches none of these nodes, or null. */
 export function targetError(wanted: string, nodes: readonly ScenarioNode[]): string | null {
   const [kind = '', name] = wanted.split(' ');
+  if (kind === 'pod') return 'only scenarios can have a pod as a target';
   if ((kind === 'zone' || wanted === 'random zone') && zonesOf(nodes).length === 0) {
     return 'no node has a zone; add "zones" to a node group';
   }

@@ -15,6 +15,10 @@ export const scenarioLimits = {
   setupMsMax: 3_600_000,
   /** Simulated time without progress, beyond the known delays, after which the cluster counts as stuck. */
   stuckAfterMs: 30_000,
+  /** Writes to one object without a pause, or calls with no delay, after which a user's controller is stopped. */
+  loopTurnsMax: 2_000,
+  /** Pods that a workload may ask for beyond what the nodes can hold. Each costs about 10 ms of real time. */
+  surplusPodsMax: 5_000,
   /** Log lines of users' controllers kept for the report; the newest stay. */
   logLinesMax: 200,
 } as const;

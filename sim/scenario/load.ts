@@ -21,8 +21,11 @@ import { collectManifests } from './manifests.ts';
 import type { Manifest } from './manifests.ts';
 import { expandNodes } from './nodes.ts';
 import type { ScenarioNode } from './nodes.ts';
+import { isPodTarget } from './pod-target.ts';
 import { scenarioSchema } from './schema.ts';
 import type { ControllerFaults, Expectation, ImageRule, ScenarioFile, ScenarioInput } from './schema.ts';
+import { loadStep } from './steps.ts';
+import type { Step } from './steps.ts';
 
 /** An empty cluster. Plain data, so that it can be sent to a worker. */
 export interface ClusterSpec {
@@ -43,7 +46,7 @@ export interface Scenario extends ClusterSpec {
   readonly durationMs: number;
   readonly manifests: readonly Manifest[];
   readonly controllers: readonly HostedController[];
-  readonly changes: readonly { readonly atMs: number; readonly manifests: readonly Manifest[] }[];
+  readonly changes: readonly Step[];
   readonly faults: readonly FaultRule[];
   readonly expect: readonly Expectation[];
   readonly locate: Locate;
@@ -75,15 +78,13 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   const nodes = expandNodes(file.nodes);
   const [mistake] = mistakesIn(file, nodes);
   if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
-  const manifestsAt = (entries: readonly unknown[], ...parent: YamlPath): Manifest[] =>
-    collectManifests(entries, baseDir, (path) => locate([...parent, ...path]));
   const { name = 'scenario', seed, images, timings, scheduler, faults, expect } = file;
   return {
     name, seed, images, timings, scheduler, faults, expect, nodes, baseDir, locate,
     durationMs: file.duration,
     voters: file.voters ?? defaultVoters(nodes),
-    manifests: manifestsAt(file.manifests, 'manifests'),
-    changes: file.changes.map(({ at, apply }, i) => ({ atMs: at, manifests: manifestsAt(apply, 'changes', i, 'apply') })),
+    manifests: collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path])),
+    changes: file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path]))),
     controllers: await Promise.all(file.controllers.map(async ({ module, ...rates }, i) =>
       ({ ...rates, controller: await loadController(module, baseDir, locate(['controllers', i, 'module'])) }))),
   };
@@ -106,10 +107,10 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
     if (!names.has(name)) yield [['voters', i], `there is no node "${name}"`];
   }
   const tooLate = `the run ends at ${file.duration / 1000}s; raise "duration"`;
-  for (const [i, { at }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
+  for (const [i, { at = 0 }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
   for (const [i, { action, targets, atMs }] of file.faults.entries()) {
     if (atMs >= file.duration) yield [['faults', i, 'at'], tooLate];
-    for (const error of targets.flatMap((target) => targetError(target, nodes) ?? [])) {
+    for (const error of targets.flatMap((target) => isPodTarget(target) ? [] : targetError(target, nodes) ?? [])) {
       yield [['faults', i, action], error];
     }
   }

@@ -10,6 +10,11 @@ import type { Locate } from './file.ts';
 
 export interface Manifest { readonly object: ObjectInput; readonly locate: Locate }
 
+export const manifestList = z.array(z.union(
+  [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
+  'expected a file, a folder or a Kubernetes object',
+));
+
 /** Just enough to address the object. The API server validates the rest. */
 const envelope = z.looseObject({
   apiVersion: z.string().regex(/^([\w.-]+\/)?\w+$/, 'expected a version, such as v1 or apps/v1'),

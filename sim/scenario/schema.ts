@@ -1,17 +1,13 @@
 // The schema of a scenario file. `shoal sim schema` prints it as JSON Schema.
 
 import { z } from 'zod';
-import { parseLabelSelector } from '../../cluster/objects/selector.ts';
 import { schedulerSchema } from '../policy/load.ts';
 import { faultRule } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
+import { manifestList } from './manifests.ts';
 import { nodeGroup } from './nodes.ts';
-import { checkedString, count, duration, positiveDuration, timings } from './values.ts';
-
-const manifests = z.array(z.union(
-  [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
-  'expected a file, a folder or a Kubernetes object',
-));
+import { stepSchema } from './steps.ts';
+import { count, duration, labelSelector, positiveDuration, timings } from './values.ts';
 
 const imageRule = z.strictObject({
   match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a time wins.'),
@@ -51,8 +47,7 @@ const expectation = z.strictObject({
     apiVersion: z.string(),
     kind: z.string(),
     namespace: z.string().optional(),
-    selector: checkedString((text) => parseLabelSelector(text).ok ? null : 'expected a label selector, such as app=web')
-      .optional(),
+    selector: labelSelector.optional(),
   }).optional(),
   ...objectLimits,
   maxTimeWithoutQuorum: duration.optional(),
@@ -74,13 +69,12 @@ export const scenarioSchema = z.strictObject({
     .describe('Simulated time, counted from when the applications have started.'),
   nodes: z.array(nodeGroup).min(1),
   voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
-  manifests: manifests.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
+  manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
   images: z.array(imageRule).default([]),
   timings: timings.optional(),
   scheduler: schedulerSchema.optional(),
   controllers: z.array(controller).default([]),
-  changes: z.array(z.strictObject({ at: duration, apply: manifests.min(1) })).default([])
-    .describe('Manifests to apply during the run, such as a rollout.'),
+  changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
   faults: z.array(faultRule).default([]),
   expect: z.array(expectation).default([]),
 }).meta({ title: 'Shoal scenario' });

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { labelKeyError, labelValueError, nameError } from '../../cluster/objects/names.ts';
 import { quantityValue } from '../../cluster/objects/quantity.ts';
+import { parseLabelSelector } from '../../cluster/objects/selector.ts';
 import { defaultTimings, timingSecondsMax } from '../../cluster/state/timings.ts';
 import type { Timings } from '../../cluster/state/timings.ts';
 
@@ -35,6 +36,8 @@ export function checkedString(errorOf: (text: string) => string | null): z.ZodSt
 export const objectName = checkedString((text) => nameError(text, 'subdomain'));
 export const labelKey = checkedString(labelKeyError);
 export const labelValue = checkedString(labelValueError);
+export const labelSelector = checkedString((text) =>
+  parseLabelSelector(text).ok ? null : 'expected a label selector, such as app=web');
 export const count = z.int().min(0);
 
 const wholeSeconds = duration

@@ -83,4 +83,43 @@ test('a machine that fails is restarted', async () => {
   assert.equal(log.map(({ message }) => message), Array(2).fill('test: the machine for subject failed: broken; restarting it'));
 });
 
+const verdicts = ({ expectations }) => expectations.map(({ expected, actual }) => `${expected}: ${actual}`).join('\n');
+const throwing = (error) => () => { throw error; };
+
+test('a controller that never succeeds fails the run, and its errors are printed', async () => {
+  const result = await host({ reconcile: (object) => object.spec.nothing.here });
+  assert.not.ok(result.passed);
+  assert.match(verdicts(result), /^controller test succeeds: the last 7 attempts at LimitRange subject failed: TypeError/);
+  assert.match(scenarioText(result), /Controller test: 0 writes, 7 errors; the last: TypeError/);
+  assert.match(verdicts(await host({ machine: createMachine({ entry: throwing(new Error('no')) }) })), /succeeds: .* failed: no$/);
+  const misspelled = await host({ for: { apiVersion: 'v1', kind: 'Limit' }, reconcile() {} });
+  assert.is(verdicts(misspelled), 'controller test succeeds: the cluster has no kind "Limit" in v1');
+});
+
+test('errors after a success fail the run only if they are programming errors, and lost replies never do', async () => {
+  const after = (error) => {
+    let calls = 0;
+    return host({ reconcile: () => (calls += 1) === 1 ? { requeueAfterMs: 10 } : throwing(error)() });
+  };
+  const waiting = await after(new Error('not yet'));
+  assert.ok(waiting.passed);
+  assert.match(waiting.warnings[0], /attempts at LimitRange subject failed: not yet/);
+  assert.not.ok((await after(new TypeError('oops'))).passed);
+  assert.ok((await host({ reconcile: (object, { client }) => client.patch(object, {}) }, {}, { lostReplyRate: 1 })).passed);
+});
+
+test('a controller that never settles fails the run, but periodic work does not', async () => {
+  const counting = (pauseMs) => host({
+    async reconcile(object, { client, sleep, now }) {
+      await sleep(pauseMs);
+      await client.patch(object, { metadata: { labels: { at: `${now()}` } } });
+    },
+  });
+  assert.match(verdicts(await counting(200)), /^controller test settles: it wrote to \S+\/subject \d+ times in/);
+  assert.ok((await counting(1000)).passed);
+  assert.match(verdicts(await host({ reconcile: () => ({ requeueAfterMs: 0 }) })), /settles: .* at once, and was stopped/);
+  const polling = await host({ reconcile: (object, { client }) => client.patch(object, {}).then(() => ({ requeueAfterMs: 200 })) });
+  assert.ok(polling.passed && polling.controllers[0].writes > 40);
+});
+
 test.run();
