@@ -43,7 +43,7 @@ export function loadWorkload({ services, tasks, manifests, trace, fill }: Worklo
 function loadTrace(
   { format, file }: NonNullable<WorkloadSpec['trace']>, timed: boolean, section: Section,
 ): readonly Replica[] {
-  const replicas = section.readTrace(file, format === 'openb' ? openbPods() : dlrmPods());
+  const replicas = section.readTrace(file, format === 'openb' ? openbPods(timed) : dlrmPods(timed));
   const late = replicas.filter(({ fromMs }) => fromMs >= section.durationMs).length;
   if (timed && late > 0) section.note(`${late} of the ${replicas.length} pods in ${file} arrive after the run ends.`);
   if (format === 'dlrm') section.note('The RDMA and disk requests of the DLRM trace are not modelled.');

@@ -11,6 +11,10 @@ import { parseDate, parseNumber } from './cells.ts';
 
 export interface TraceFormat<T> {
   readonly columns: readonly string[];
+  /** Columns that the file may lack. Their cells then read as empty. */
+  readonly optional?: readonly string[];
+  /** Advice for a file that lacks these required columns. */
+  advice?(missing: readonly string[]): string | null;
   /** The file may have no header; the columns are then in the order given. */
   readonly headerless?: true;
   /** Returns the item, or the reason to leave the row out. */
@@ -88,24 +92,26 @@ interface Layout {
 /** Column names match whatever their case, spacing or remark in brackets. */
 const plain = (name: string): string => name.toLowerCase().replaceAll(/\(.*|[^a-z0-9]/g, '');
 
-const isHeader = (cells: readonly string[], { columns }: TraceFormat<unknown>): boolean =>
-  columns.every((column) => cells.some((cell) => plain(cell) === plain(column)));
-
 function findLayout(file: string, text: string, format: TraceFormat<unknown>): Layout {
-  const { columns, headerless } = format;
+  const { columns, optional = [], headerless } = format, known = [...columns, ...optional];
+  let nearest = { line: 1, missing: columns };
   for (const [at, line] of text.split('\n', labLimits.preambleLinesMax).entries()) {
     for (const delimiter of [',', ';', '\t', '|']) {
       const [cells = []] = parse(line, { ...lenient, delimiter, skip_records_with_error: true });
-      const hasHeader = isHeader(cells, format);
+      const missing = columns.filter((column) => !cells.some((cell) => plain(cell) === plain(column)));
+      const hasHeader = missing.length === 0;
+      if (missing.length < nearest.missing.length) nearest = { line: at + 1, missing };
       if (!hasHeader && !(headerless && /^\s*\d/.test(cells[columns.length - 1] ?? ''))) continue;
       const names = (hasHeader ? cells : columns).map(plain);
-      const twice = columns.find((column) => names.indexOf(plain(column)) !== names.lastIndexOf(plain(column)));
+      const twice = known.find((column) => names.indexOf(plain(column)) !== names.lastIndexOf(plain(column)));
       if (twice !== undefined) throw new BadInput(`${file}:${at + 1}: the column ${twice} appears twice; remove one`);
-      const positions = new Map(columns.map((column) => [column, names.indexOf(plain(column))]));
+      const positions = new Map(known.map((column) => [column, names.indexOf(plain(column))]));
       return { delimiter, firstLine: at + (hasHeader ? 2 : 1), width: cells.length, positions };
     }
   }
-  throw new BadInput(`${file}:1: expected a CSV file with the columns ${columns.join(', ')}`);
+  const { line, missing } = nearest;
+  const causes = missing === columns ? [] : [`it lacks ${missing.join(', ')}`, format.advice?.(missing) ?? []].flat();
+  throw new BadInput([`${file}:${line}: expected a CSV file with the columns ${columns.join(', ')}`, ...causes].join('; '));
 }
 
 function rowOf(cells: readonly string[], { positions, delimiter, width }: Layout, place: string): Row {

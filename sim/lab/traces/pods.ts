@@ -21,10 +21,20 @@ function replicaMaker(): (row: Row, template: Template) => Replica | string {
   };
 }
 
-export function openbPods(): TraceFormat<Replica> {
+/** The columns of a format. Unless the pods are `timed`, the file needs no times. */
+function layout(required: readonly string[], optional: readonly string[], timed: boolean): Omit<TraceFormat<Replica>, 'read'> {
+  return {
+    columns: [...required, ...timed ? timeColumns : []],
+    optional: [...optional, ...timed ? [] : timeColumns],
+    advice: (missing) =>
+      (missing.every((column) => timeColumns.includes(column)) ? 'add "fill" to the workload, which needs no times' : null),
+  };
+}
+
+export function openbPods(timed = true): TraceFormat<Replica> {
   const replica = replicaMaker();
   return {
-    columns: ['cpu_milli', 'memory_mib', 'num_gpu', 'gpu_milli', 'gpu_spec', ...timeColumns],
+    ...layout(['cpu_milli', 'memory_mib', 'num_gpu', 'gpu_milli'], ['gpu_spec'], timed),
     read(row) {
       const gpu = (row.number('num_gpu') * row.number('gpu_milli')) / 1000;
       if (!isGpuAmount(gpu)) return oddGpus;
@@ -42,10 +52,10 @@ function withGpuModels(spec: PodSpec, models: string): PodSpec {
 }
 
 /** Each role of an application is one service. */
-export function dlrmPods(): TraceFormat<Replica> {
+export function dlrmPods(timed = true): TraceFormat<Replica> {
   const replica = replicaMaker(), limit = 'max_instance_per_node';
   return {
-    columns: ['app_name', 'role', 'cpu_request', 'gpu_request', 'memory_request', limit, ...timeColumns],
+    ...layout(['app_name', 'role', 'cpu_request', 'gpu_request', 'memory_request', limit], [], timed),
     read(row) {
       const gpu = row.number('gpu_request');
       if (!isGpuAmount(gpu)) return oddGpus;

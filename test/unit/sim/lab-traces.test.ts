@@ -48,6 +48,16 @@ test('rows left out are recorded, and doubtful values stop the import', () => {
   assert.throws(() => read(nodes, openbPods()), /expected a CSV file with the columns cpu_milli/);
 });
 
+test('pods that only fill a cluster need no times, and no pod needs gpu_spec', () => {
+  const five = 'name,cpu_milli,memory_mib,num_gpu,gpu_milli\np,500,1,1,460\n';
+  assert.equal(read(five, openbPods(false)).items.map(({ template }) => requestOf(template).others[0][1]), [460]);
+  assert.throws(() => read(five, openbPods()), /t.csv:1: .*; it lacks creation_time, deletion_time; add "fill"/);
+  assert.throws(() => read(five.replace('num_gpu', 'gpus'), openbPods(false)), /; it lacks num_gpu$/);
+  assert.is(read('cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time\n1,1,0,0,2,9\n', openbPods()).items[0].untilMs, 9_000);
+  const instance = 'app_name,role,cpu_request,gpu_request,memory_request,max_instance_per_node\na,HN,2,1,1,-1\n';
+  assert.is(read(instance, dlrmPods(false)).items.length, 1);
+});
+
 test('machines of 2018, GPU tasks and DLRM instances', () => {
   const [machine] = read('m_9,0,7,3,16,50,USING\n', alibaba2018Nodes(1_000)).items;
   assert.equal([machine.capacity.memoryBytes, machine.labels['topology.kubernetes.io/zone']], [500, '3']);
