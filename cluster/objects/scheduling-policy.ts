@@ -1,8 +1,9 @@
 // The public interface of scheduling policies. A policy's functions must be pure and synchronous: they run inside
 // the leader's event loop, and the simulator relies on equal answers to equal questions.
 
-import type { Candidate } from './requests.ts';
-import type { Node } from './types.ts';
+import type { Candidate, PodRequest } from './requests.ts';
+import type { Labels } from './selector.ts';
+import type { Node, Pod } from './types.ts';
 
 export interface SchedulingPolicy {
   /** Weights of scores by name; 0 turns one off. The policy's own score is called `Policy`. */
@@ -37,6 +38,21 @@ export interface PolicyNode {
   readonly owners: ReadonlyMap<string, number>;
   /** Free thousandths of each GPU. Only `shoal lab` accounts for single devices; elsewhere this is null. */
   readonly gpus: readonly number[] | null;
+  /** The pods that `used` counts, sorted by namespace and name. */
+  readonly pods: readonly PolicyPlacedPod[];
+}
+
+export interface PolicyPlacedPod {
+  readonly name: string;
+  readonly namespace: string;
+  readonly labels: Labels;
+  readonly request: PodRequest;
+  readonly priority: number;
+  /** The uid of its controller. */
+  readonly owner: string | null;
+  /** It is being deleted, and holds its requests until it has stopped. */
+  readonly terminating: boolean;
+  readonly pod: Pod;
 }
 
 export interface PolicyResources {

@@ -17,6 +17,7 @@ export interface SchedulerSettings extends Omit<SchedulingPolicy, 'filter' | 'sc
   readonly policy?: string;
   readonly module?: string;
   readonly program?: readonly string[];
+  readonly nodePods?: boolean;
 }
 
 /** The schema of a `scheduler` section that may name any of these built-in policies. */
@@ -25,13 +26,16 @@ export function schedulerSchemaFor(names: readonly string[]): z.ZodType<Schedule
     policy: z.enum(names).exactOptional().describe('A built-in policy.'),
     module: z.string().min(1).exactOptional().describe('A TypeScript or JavaScript file that exports a policy.'),
     program: z.array(z.string().min(1)).min(1).exactOptional().describe('A command that speaks JSON lines.'),
+    nodePods: z.boolean().exactOptional().describe('Send each node\'s pods to the program.'),
     weights: z.strictObject(Object.fromEntries(scoreNames.map((name) => [name, z.number().exactOptional()])))
       .exactOptional().describe('Weights of scores. 0 turns one off.'),
     disabledFilters: z.array(z.enum(optionalFilters)).exactOptional(),
     ties: z.enum(tieRules).exactOptional(),
     percentageOfNodesToScore: z.number().min(1).max(100).exactOptional(),
   }).refine(({ policy, module, program }) => [policy, module, program].filter(Boolean).length <= 1,
-    'give only one of policy, module and program');
+    'give only one of policy, module and program')
+    .refine(({ nodePods, program }) => nodePods === undefined || program !== undefined,
+      'nodePods is for a program; a module can always read node.pods');
   return z.union([z.enum(names), settings], `expected ${names.join(', ')}, or a mapping with module or program`);
 }
 
@@ -47,10 +51,10 @@ export interface LoadedPolicy {
 export async function loadPolicy(
   spec: SchedulerSpec | undefined, baseDir: string, builtIns = builtInPolicies,
 ): Promise<LoadedPolicy> {
-  const { policy: name = 'default', module, program, ...settings }: SchedulerSettings =
+  const { policy: name = 'default', module, program, nodePods, ...settings }: SchedulerSettings =
     typeof spec === 'string' ? { policy: spec } : spec ?? {};
   const base = module === undefined ? builtIns.get(name) : await importPolicy(resolve(baseDir, module));
-  const running = program === undefined ? null : startProgram(program, baseDir);
+  const running = program === undefined ? null : startProgram(program, baseDir, undefined, nodePods);
   let failure: string | null = null;
   return {
     policy: {

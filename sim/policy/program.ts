@@ -4,7 +4,7 @@
 import { extname } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import type {
-  PolicyNode, PolicyPod, PolicyResources, SchedulingPolicy, Verdict,
+  PolicyNode, PolicyPlacedPod, PolicyPod, PolicyResources, SchedulingPolicy, Verdict,
 } from '../../cluster/objects/scheduling-policy.ts';
 import type { RelayReply, RelaySetup } from './relay.ts';
 
@@ -16,7 +16,10 @@ export interface PolicyProgram {
 /** Long enough to import a machine-learning library before the first answer. */
 const answerMsDefault = 60_000;
 
-export function startProgram(command: readonly string[], cwd: string, answerMsMax = answerMsDefault): PolicyProgram {
+/** `withPods` adds each node's pods to the requests, which makes them many times larger. */
+export function startProgram(
+  command: readonly string[], cwd: string, answerMsMax = answerMsDefault, withPods = false,
+): PolicyProgram {
   const { port1: port, port2 } = new MessageChannel(), signal = new Int32Array(new SharedArrayBuffer(8));
   const workerData: RelaySetup = { command, cwd, port: port2, signal };
   const relay = new URL(`./relay${extname(import.meta.url)}`, import.meta.url);
@@ -37,7 +40,9 @@ export function startProgram(command: readonly string[], cwd: string, answerMsMa
 
   return {
     evaluate(pod, nodes) {
-      const line = ask({ pod: describePod(pod), nodes: nodes.map((node) => describeNode(node, pod)) });
+      const described = nodes.map((node) =>
+        (withPods ? { ...describeNode(node, pod), pods: node.pods.map(describePlacedPod) } : describeNode(node, pod)));
+      const line = ask({ pod: describePod(pod), nodes: described });
       try {
         return (JSON.parse(line) as { scores: Verdict[] }).scores;
       } catch {
@@ -53,11 +58,13 @@ export function startProgram(command: readonly string[], cwd: string, answerMsMa
   };
 }
 
-function describePod({ pod: { metadata }, request, priority, owner }: PolicyPod): object {
+function describePod({ pod: { metadata }, request, priority, owner }: PolicyPod | PolicyPlacedPod): object {
   const { name, namespace, labels = {}, annotations = {} } = metadata;
   const resources = describeResources({ ...request, pods: 1, others: new Map(request.others) });
   return { name, namespace, labels, annotations, priority, owner, request: resources };
 }
+
+const describePlacedPod = (pod: PolicyPlacedPod): object => ({ ...describePod(pod), terminating: pod.terminating });
 
 function describeNode({ name, node, allocatable, used, owners, gpus }: PolicyNode, { owner }: PolicyPod): object {
   return {

@@ -6,6 +6,7 @@
 // and one that is on its way out already costs nothing.
 
 import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
+import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -31,13 +32,28 @@ interface Choice extends Preemption { readonly rank: readonly number[] }
 export function preempt(
   candidate: Candidate, view: ClusterView, state: State, profile: Profile = defaultProfile,
 ): Preemption | null {
+  const source = { podsOn: (node: string) => podsOnNode(state, node), budgetsOf: (pod: Pod) => budgetsOf(state, pod) };
+  return preemptAmong(candidate, view, source, profile);
+}
+
+/** What preemption needs besides the view. The lab has no state, and answers from its own records. */
+export interface VictimSource {
+  podsOn(node: string): readonly Pod[];
+  budgetsOf(pod: Pod): readonly PodDisruptionBudget[];
+  /** Updates what the view doesn't count, when a pod leaves (-1) or rejoins (1) a trial copy of its node. */
+  count?(trial: NodeView, pod: Pod, sign: 1 | -1): void;
+}
+
+export function preemptAmong(
+  candidate: Candidate, view: ClusterView, source: VictimSource, profile: Profile,
+): Preemption | null {
   const { pod: { spec, status } } = candidate;
   if (spec.preemptionPolicy === 'Never') return null;
   const tests = testsOf(candidate, view, profile);
   if (tests === null) return null;
   const promised = nodesPromised(view, candidate);
   const choiceAt = (node: NodeView): Choice | null =>
-    choiceOn(candidate, promised.get(node.name) ?? node, state, tests);
+    choiceOn(candidate, promised.get(node.name) ?? node, source, tests);
   const nominated = view.nodes.get(status?.nominatedNodeName ?? '');
   const pending = nominated === undefined ? null : choiceAt(nominated);
   if (pending?.victims.length === 0) return pending;
@@ -65,23 +81,27 @@ function testsOf(candidate: Candidate, view: ClusterView, profile: Profile): Tes
   };
 }
 
-function choiceOn(candidate: Candidate, node: NodeView, state: State, { suits, hasRoom }: Tests): Choice | null {
+function choiceOn(candidate: Candidate, node: NodeView, source: VictimSource, { suits, hasRoom }: Tests): Choice | null {
   const { priority } = candidate;
   if (![...node.priorities.keys()].some((each) => each < priority)) return null;
   if (!suits(node)) return null;
-  const lower = podsOnNode(state, node.name)
+  const lower = source.podsOn(node.name)
     .filter((pod) => !isEnded(pod) && weightOf(pod).priority < priority);
   const trial = trialOf(node);
-  for (const pod of lower) countPod(trial, weightOf(pod), -1);
+  const count = (pod: Pod, sign: 1 | -1): void => {
+    countPod(trial, weightOf(pod), sign);
+    source.count?.(trial, pod, sign);
+  };
+  for (const pod of lower) count(pod, -1);
   if (!hasRoom(trial)) return null;
   const staying = lower.filter((pod) => !isTerminating(pod)).map((pod) => ({ pod, rank: importance(pod) }))
     .sort((a, b) => compareRanks(a.rank, b.rank)).map(({ pod }) => pod);
-  const missed = beyondBudgets(state, staying), victims: Pod[] = [];
+  const missed = beyondBudgets(source, staying), victims: Pod[] = [];
   const [first, then] = [true, false].map((is) => staying.filter((each) => missed.has(each) === is));
   for (const pod of [...first ?? [], ...then ?? []]) {
-    countPod(trial, weightOf(pod), 1);
+    count(pod, 1);
     if (hasRoom(trial)) continue;
-    countPod(trial, weightOf(pod), -1);
+    count(pod, -1);
     victims.push(pod);
   }
   return { node: node.name, victims, rank: rankOf(victims, missed) };
@@ -94,10 +114,10 @@ const startMs = ({ status, metadata }: Pod): number =>
 const importance = (pod: Pod): readonly number[] => [-(pod.spec.priority ?? 0), startMs(pod)];
 
 /** Those that would go though their budgets have none left, were all of them to go in this order. */
-function beyondBudgets(state: State, pods: readonly Pod[]): ReadonlySet<Pod> {
+function beyondBudgets(source: VictimSource, pods: readonly Pod[]): ReadonlySet<Pod> {
   const left = new Map<string, number>(), beyond = new Set<Pod>();
   for (const pod of pods) {
-    for (const { metadata, status } of budgetsOf(state, pod)) {
+    for (const { metadata, status } of source.budgetsOf(pod)) {
       if (status?.disruptedPods?.[pod.metadata.name] !== undefined) continue;
       const allowed = (left.get(metadata.uid) ?? status?.disruptionsAllowed ?? 0) - 1;
       left.set(metadata.uid, allowed);

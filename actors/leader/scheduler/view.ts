@@ -22,6 +22,8 @@ import { isForScheduler } from './bind.ts';
 import { anyAddress, isResized, othersOf, requestOf } from '../../../cluster/objects/requests.ts';
 import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/requests.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';
+import type { PolicyPlacedPod } from '../../../cluster/objects/scheduling-policy.ts';
+import { nodePrototype, viewOfNode } from './node-pods.ts';
 import { sameLabels } from './plugin.ts';
 import { PodIndex } from './pod-index.ts';
 import type { PodGroup } from './pod-index.ts';
@@ -54,6 +56,9 @@ export interface NodeView {
   readonly trial: Map<Pod, number> | null;
   /** Free thousandths of each GPU, if the owner of the view accounts for single devices. */
   gpus: readonly number[] | null;
+  /** Computed when it is read; see node-pods.ts. */
+  readonly pods: readonly PolicyPlacedPod[];
+  readonly [viewOfNode]: ClusterView;
 }
 
 /** What a pod counts for on its node. */
@@ -154,7 +159,8 @@ function seeNode(view: ClusterView, node: Node): void {
     countNode(view, known, 1);
     return;
   }
-  const fresh: NodeView = {
+  const fresh = nodeView({
+    [viewOfNode]: view,
     name,
     position: 0,
     ...factsOf(node),
@@ -171,7 +177,7 @@ function seeNode(view: ClusterView, node: Node): void {
       scoredMemoryBytes: 0,
       others: new Map(),
     },
-  };
+  });
   view.nodes.set(name, fresh);
   const at = lowerBound(view.ordered, (one) => one.name < name ? -1 : 1);
   view.ordered = view.ordered.toSpliced(at, 0, fresh);
@@ -184,6 +190,8 @@ function seeNode(view: ClusterView, node: Node): void {
     if (placed !== undefined) countOnNode(view, fresh, placed, 1);
   }
 }
+
+const nodeView = (fields: Omit<NodeView, 'pods'>): NodeView => Object.setPrototypeOf(fields, nodePrototype);
 
 export const sameTopology = (a: Node, b: Node): boolean =>
   sameLabels(a, b) && sameContent(a.spec?.taints ?? [], b.spec?.taints ?? []);
@@ -230,11 +238,11 @@ function countNode(view: ClusterView, { node, softTaints, position }: NodeView, 
 
 /** A copy to try things on: what is counted there changes nothing else. */
 export function trialOf(node: NodeView): NodeView {
-  return {
+  return nodeView({
     ...node, used: { ...node.used, others: new Map(node.used.others) }, owners: new Map(node.owners),
     priorities: new Map(node.priorities), trial: new Map(node.trial),
     hostPorts: new Map([...node.hostPorts].map(([port, ips]) => [port, new Map(ips)])),
-  };
+  });
 }
 
 /**
