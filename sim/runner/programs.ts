@@ -95,5 +95,5 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
 }
 
 /** `nginx` also matches `nginx:1.27` and `nginx@sha256:…`. */
-const patternOf = (glob: string): RE2JS =>
+export const patternOf = (glob: string): RE2JS =>
   RE2JS.compile(`${glob.split('*').map((part) => RE2JS.quote(part)).join('.*')}([:@][^/]*)?`);
