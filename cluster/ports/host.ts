@@ -6,6 +6,7 @@ import type { PathsPort, PathsReply } from './paths.ts';
 import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
+import type { ReplicatedStoragePort, StorageEvent } from './replicated-storage.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
 import type { GuardReply, WatchdogPort } from './watchdog.ts';
 
@@ -22,6 +23,7 @@ export interface HostContracts {
   readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
+  readonly replicatedStorage: HostContract<ReplicatedStoragePort, StorageEvent>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;
   readonly watchdog: HostContract<WatchdogPort, GuardReply>;
 }

@@ -1,0 +1,170 @@
+// The port for the engine that moves the data of replicated volumes. The peer decides; the engine only obeys.
+//
+//     file system → front → writer → one store per copy
+//
+// A store serves one copy over the network and tracks which ranges change. The writer acknowledges a write or a flush
+// only once all of its stores have, and waits for a store that doesn't answer. The front is the block device. While
+// there is no writer it holds I/O, and it sends whatever was unacknowledged to the next one.
+
+import type { StoreAddress } from '../objects/replicated-volume.ts';
+
+/**
+ * Every call gets one reply and is safe to repeat. What the calls start outlives the peer, and `status` finds it again.
+ * For one volume, the `StoreCall`s run in the order in which they were made, and so do the `WriterCall`s. No other
+ * call waits for another: `mount` may hang until a later `start-writer` has run, and `status` always answers.
+ */
+export interface ReplicatedStoragePort {
+  call(op: string, call: StorageCall): void;
+}
+
+export type StorageCall = NodeCall | (VolumeCommand & { readonly volume: string });
+export type VolumeCommand = { readonly call: 'status' } | StoreCall | TransferCall | WriterCall | DeviceCall;
+
+export type NodeCall =
+  /** Replies with the `volumes` that have a store, a writer or a front here. Needs no engine, and starts nothing. */
+  | { readonly call: 'list' }
+  /** Replies with `freeBytes` for new copies. Fails if the engine can't run here, and says what to install or change. */
+  | { readonly call: 'capacity' };
+
+export type StoreCall =
+  /**
+   * Starts a store for this copy, unless it runs. A new store has a new `run`, no export and no marks. A copy that is
+   * absent, or shorter than when it was last served, fails as `missing`. Only `create` makes one: zeroed, with all of
+   * its space reserved, and durable before the reply. It never touches a copy that exists.
+   */
+  | { readonly call: 'open-store'; readonly copy: string; readonly sizeBytes: number; readonly create: boolean }
+  /**
+   * The fence. Ends the previous export with its connections and its publication, so that none of their writes can
+   * land after the reply. Then grows the copy to `sizeBytes`, and serves it under this name to holders of the key.
+   */
+  | { readonly call: 'serve'; readonly export: string; readonly key: string; readonly sizeBytes: number }
+  /** Starts to track all writes from now on, unless the mark exists. Stores `serial` durably as `lastSerial`. */
+  | { readonly call: 'mark'; readonly mark: string; readonly serial?: number }
+  | { readonly call: 'unmark'; readonly marks: readonly string[] }
+  /** Stops the store and its transfers, and keeps the copy. */
+  | { readonly call: 'close-store' }
+  /** Stops this copy's store, if it runs, and deletes the copy. The only call that deletes data. */
+  | { readonly call: 'delete-copy'; readonly copy: string };
+
+/** These may take long. `serve`, `close-store` and `delete-copy` on the same node abort them, and they then fail. */
+export type TransferCall =
+  /**
+   * Offers other nodes, next to the current export, the ranges that changed since a mark. With null it offers hashes
+   * of the whole copy instead. Replaces the previous publication.
+   */
+  | { readonly call: 'publish'; readonly since: string | null }
+  | ResyncCall
+  /**
+   * Replies with `bytes` in which the local copy differs from the target's published hashes, leaving out the ranges
+   * that have changed here since the mark by the time it has finished. Replies with those as `skippedBytes`.
+   */
+  | { readonly call: 'compare'; readonly target: StoreTarget; readonly key: string; readonly since: string }
+  /** Succeeds if the store answers a read within `timeoutMs`. Needs no local store. */
+  | { readonly call: 'probe'; readonly target: StoreTarget; readonly key: string; readonly timeoutMs: number };
+
+/**
+ * Copies ranges from the local copy to the target, then flushes both, even if there was nothing to copy. Replies with
+ * the `bytes` copied. The local copy may be written meanwhile. It fails, rather than waits, if the target goes away or
+ * makes no progress for `stallMs`. A new call for the same node aborts the previous one.
+ */
+export interface ResyncCall {
+  readonly call: 'resync';
+  readonly target: StoreTarget;
+  readonly key: string;
+  readonly ranges: ResyncRanges;
+  /** Null for no limit. */
+  readonly bytesPerSecond: number | null;
+  readonly stallMs: number;
+}
+
+export type ResyncRanges =
+  /** What changed here since the mark. */
+  | { readonly kind: 'ours'; readonly since: string }
+  /** That, and the ranges that the target has published. */
+  | { readonly kind: 'both'; readonly since: string }
+  /** Where the local copy differs from the hashes that the target has published. */
+  | { readonly kind: 'hashes' };
+
+export type WriterCall =
+  /** Kills any other writer, and starts one on these stores. It reads from the first. It is never restarted. */
+  | { readonly call: 'start-writer'; readonly epoch: number; readonly key: string; readonly stores: readonly StoreTarget[] }
+  /** Kills the writer. The front must see no error. */
+  | { readonly call: 'stop-writer' };
+
+export type DeviceCall =
+  /** Creates the block device on the running writer. Fails while there is a front of another attachment. */
+  | { readonly call: 'start-front'; readonly attachment: string }
+  /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
+  | { readonly call: 'format' }
+  /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
+  | { readonly call: 'mount'; readonly grow: boolean }
+  /**
+   * Succeeds once every write that reached any store before this call has reached all of them, and has been flushed.
+   * Fails if this epoch's writer is gone or ever had an error, and as `busy` if it finds no such moment.
+   */
+  | { readonly call: 'flush'; readonly epoch: number }
+  /**
+   * Removes the mount and the front. Without `force` it first writes out and flushes the file system, however long
+   * that takes. With it, pending I/O fails at once, as do the other device calls that are under way.
+   */
+  | { readonly call: 'detach'; readonly force: boolean };
+
+export interface StoreTarget { readonly node: string; readonly address: StoreAddress; readonly export: string }
+
+/** A part is null if it doesn't run. A front that has died stays, as failed, until `detach` has cleaned up after it. */
+export interface StorageStatus {
+  readonly store: StoreStatus | null;
+  readonly writer: WriterStatus | null;
+  readonly front: FrontStatus | null;
+}
+
+export interface StoreStatus {
+  readonly copy: string;
+  /** Differs for each start of a store, and stays the same when the peer restarts. */
+  readonly run: string;
+  readonly address: StoreAddress;
+  readonly export: string | null;
+  /** By mark, the size of the ranges that changed since. */
+  readonly marks: Readonly<Record<string, number>>;
+  /** See the call `mark`. It is 0 for a new copy. */
+  readonly lastSerial: number;
+}
+
+export interface WriterStatus {
+  readonly epoch: number;
+  /** For how long requests have been pending without any of them completing. */
+  readonly stalledMs: number;
+  /** The nodes whose stores have answered with an error. */
+  readonly failedNodes: readonly string[];
+}
+
+export interface FrontStatus {
+  readonly attachment: string;
+  /** The directory that pods get, once mounted. It doesn't exist at any other time. */
+  readonly path: string | null;
+  /** Set for good once the front has died, or the file system has seen an I/O error or lost its mount. */
+  readonly failure: string | null;
+}
+
+export interface StorageResult {
+  readonly status?: StorageStatus;
+  readonly volumes?: readonly string[];
+  readonly freeBytes?: number;
+  readonly bytes?: number;
+  readonly skippedBytes?: number;
+}
+
+export interface StorageFailure {
+  readonly ok: false;
+  /** Shown to users, so it never holds a key. */
+  readonly message: string;
+  /** `source`: a transfer could not read the local copy. */
+  readonly reason?: 'missing' | 'busy' | 'source';
+}
+
+export type StorageReply = (StorageResult & { readonly ok: true }) | StorageFailure;
+
+/** Delivered without an op when a process ends or a store reports an error. The peer also polls, so it is only a hint. */
+export interface StorageChanged { readonly changed: string }
+
+export type StorageEvent = StorageReply | StorageChanged;

@@ -1,0 +1,89 @@
+// Questions about replicated volumes that the state answers. No answer but `recordOf` holds a volume's key.
+
+import { objectKey } from '../ids.ts';
+import { isReadyNode } from '../objects/conditions.ts';
+import { resources } from '../objects/objects.ts';
+import { isRestarting } from '../objects/outages.ts';
+import { isReplicatedVolume, replicatedProvisioner } from '../objects/replicated-class.ts';
+import { recordKey, volumeRecords } from '../objects/replicated-volume.ts';
+import type { Comparison, Copy, VolumeRecord } from '../objects/replicated-volume.ts';
+import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../objects/storage.ts';
+import type { Node, Pod } from '../objects/types.ts';
+import { get, list } from './query.ts';
+import type { State } from './state.ts';
+
+export const recordOf = (state: State, volume: string): VolumeRecord | null => get<VolumeRecord>(state, recordKey(volume));
+
+/** A claim without a volume is judged by its class. */
+export function isReplicatedClaim(state: State, claim: PersistentVolumeClaim): boolean {
+  const volume = claim.spec.volumeName ? get<PersistentVolume>(state, volumeKey(claim.spec.volumeName)) : null;
+  if (volume !== null) return isReplicatedVolume(volume);
+  return get<StorageClass>(state, classKey(classNameOf(claim)))?.provisioner === replicatedProvisioner;
+}
+
+export const replicatedClaimsOf = (state: State, pod: Pod): readonly PersistentVolumeClaim[] =>
+  claimNamesOf(pod).flatMap((name) => get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name)) ?? [])
+    .filter((claim) => isReplicatedClaim(state, claim));
+
+export const usesReplicatedClaim = (state: State, pod: Pod): boolean => replicatedClaimsOf(state, pod).length > 0;
+
+export interface VolumeHealth {
+  readonly name: string;
+  /** `namespace/name`, or null if the volume has no claim. */
+  readonly claim: string | null;
+  /** `Degraded`: it has fewer good copies than it should. `Blocked`: too few for writes. `Unavailable`: none. */
+  readonly health: 'Healthy' | 'Degraded' | 'Blocked' | 'Unavailable';
+  readonly sizeBytes: number;
+  readonly wantedCopies: number;
+  readonly requiredCopies: number;
+  /** Copies that are in sync and within reach. */
+  readonly goodCopies: number;
+  readonly epoch: number;
+  readonly primary: string | null;
+  readonly attachedTo: string | null;
+  readonly copies: readonly CopyHealth[];
+  readonly comparison: Comparison | null;
+}
+
+export interface CopyHealth {
+  readonly node: string;
+  readonly state: 'InSync' | 'Creating' | 'Resyncing' | 'Stale' | 'Offline' | 'Missing' | 'Failed';
+  /** It holds every synced write, even if it is out of reach now. */
+  readonly current: boolean;
+  /** What is wrong with it, if that is known. */
+  readonly message: string;
+}
+
+export const allVolumeHealth = (state: State): readonly VolumeHealth[] =>
+  list<VolumeRecord>(state, volumeRecords).filter(({ phase }) => phase !== 'deleted').map((record) => volumeHealth(state, record));
+
+export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
+  const { metadata: { name }, sizeBytes, wantedCopies, requiredCopies, epoch, primary, comparison } = record;
+  const reference = get<PersistentVolume>(state, volumeKey(name))?.spec.claimRef;
+  const copies = record.copies.map((copy) => copyHealth(state, copy));
+  const goodCopies = copies.filter((copy) => copy.state === 'InSync').length;
+  const health = goodCopies === 0 ? 'Unavailable' : goodCopies < requiredCopies ? 'Blocked'
+    : goodCopies < wantedCopies ? 'Degraded' : 'Healthy';
+  return {
+    name, claim: reference === undefined ? null : `${reference.namespace}/${reference.name}`, health, sizeBytes,
+    wantedCopies, requiredCopies, goodCopies, epoch, primary, attachedTo: record.attachment?.node ?? null, copies, comparison,
+  };
+}
+
+function copyHealth(state: State, { node: name, inSync, role, report, fault }: Copy): CopyHealth {
+  const is = (found: CopyHealth['state'], message = ''): CopyHealth => ({ node: name, state: found, current: inSync, message });
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  if (node === null) return is('Offline', 'its node has left the cluster');
+  if (!isReadyNode(node) && !(isRestarting(node) && role === 'member')) return is('Offline', 'its node is not ready');
+  if (report === null) return is('Creating');
+  if (report.problem !== null) return is(report.problem.missing ? 'Missing' : 'Failed', report.problem.message);
+  if (fault?.waiting === true) return is('Failed', fault.message);
+  if (inSync && role === 'member') return is('InSync');
+  return is(role === 'idle' ? 'Stale' : 'Resyncing', fault?.message);
+}
+
+/** The volumes that have a copy on this node, and would be left with fewer than `count` good ones without it. */
+export const volumesRelyingOn = (state: State, node: string, count: (volume: VolumeHealth) => number): readonly VolumeHealth[] =>
+  allVolumeHealth(state).filter((volume) => volume.copies.some((copy) => copy.node === node && copy.current)
+    && volume.copies.filter((copy) => copy.node !== node && copy.state === 'InSync').length < count(volume));
