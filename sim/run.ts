@@ -117,7 +117,8 @@ export function awaitDesired(world: World, untilMs: number, look = viewOf, audit
   }
   if (missing !== null) {
     world.report(missing.oracle,
-      `${Math.round((untilMs - world.plan.healMs) / 1000)} s after the last fault: ${missing.what}`);
+      `the cluster had not settled ${Math.round((untilMs - world.plan.healMs) / 1000)} s after the last fault: `
+      + `${missing.what}`);
   }
   return null;
 }
@@ -127,7 +128,7 @@ function askedFor({ machines }: World): Unsettled | null {
   for (const { life, name } of machines) {
     const write = life?.clients.waiting().find(({ request }) => request.method !== 'GET');
     if (write !== undefined) {
-      return { oracle: 'converges', what: `${name} has not answered ${lineOf(write.request)}` };
+      return { oracle: 'converges', what: `${name} has still not answered ${lineOf(write.request)}` };
     }
   }
   return null;
@@ -144,7 +145,8 @@ export function awaitSilence(world: World, untilMs: number): void {
     if (entries === 0) break;
     if (heap.nowMs() < untilMs + silenceMs) continue;
     world.report('silence',
-      `${entries} entries in ${silenceMs / 1000} s: ${written.slice(-8).join('; ') || 'none counts'}`);
+      `expected no more writes, but ${entries} entries were committed in ${silenceMs / 1000} s: `
+      + `${written.slice(-8).join('; ') || 'none changed an object'}`);
     return;
   }
   // A renewal of a Lease may be on its way to the peers.
@@ -153,7 +155,7 @@ export function awaitSilence(world: World, untilMs: number): void {
     world.run(heap.nowMs() + 70);
     missing = unsettled(viewOf(world));
   }
-  if (missing !== null) world.report(missing.oracle, `after a while of silence: ${missing.what}`);
+  if (missing !== null) world.report(missing.oracle, `the cluster had settled, but then: ${missing.what}`);
 }
 
 /**
@@ -178,7 +180,7 @@ export function checkAnswered({ machines, heap, report }: World): void {
   for (const { life, name } of machines) {
     for (const { request, sinceMs } of life?.clients.waiting() ?? []) {
       if (heap.nowMs() - sinceMs > forgottenMs) {
-        report('answered', `${name} has not answered ${lineOf(request)}`);
+        report('answered', `${name} has not answered ${lineOf(request)} within ${forgottenMs / 1000} s`);
       }
     }
   }

@@ -56,7 +56,7 @@ export function runScale(options: ScaleOptions): World {
     while (!done() && world.violation() === null && world.heap.nowMs() < untilMs) {
       world.run(world.heap.nowMs() + lookEveryMs);
     }
-    if (!done()) world.report('converges', `${name}: not within ${msMax} ms`);
+    if (!done()) world.report('converges', `expected "${name}" within ${msMax} ms, but it did not happen`);
     const after = marksOf(world);
     options.onPhase({
       name, simulatedMs: after.atMs - before.atMs, realMs: options.nowMs() - startedMs,
@@ -118,9 +118,9 @@ function deploy(world: World, pods: number): void {
       headers: { 'content-type': 'application/json' }, body,
     }, {
       answer({ status, body: text }) {
-        if (status !== 201) world.report('answered', `a Deployment was answered ${status}: ${text}`);
+        if (status !== 201) world.report('answered', `creating a Deployment got status ${status}: ${text}`);
       },
-      broken: (reason) => world.report('answered', `a Deployment was not answered: ${reason}`),
+      broken: (reason) => world.report('answered', `creating a Deployment got no answer: ${reason}`),
     });
   }
 }

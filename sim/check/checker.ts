@@ -176,15 +176,15 @@ export function createChecker(
       const entry = term === null ? null : find(peer.id, index, term);
       if (term === null || entry === null) {
         report('committed-is-durable',
-          `${peer.name} commits entry ${index} of term ${term}, which is on no disk`);
+          `${peer.name} committed entry ${index} of term ${term}, but no disk has it`);
         return;
       }
       voterSets.push(...votersIn(entry));
       if (index === through && !voterSets.some((voters) => isDurable(voters, index, term))) {
         const there = disks.filter((disk) => holds(disk, index, term)).map(({ id }) => id);
         report('committed-is-durable',
-          `${peer.name} commits entry ${index} of term ${term}, which is on the disks of `
-          + `${there.join(', ') || 'nobody'}; voters: ${now.voters.join(', ')}`);
+          `${peer.name} committed entry ${index} of term ${term}, which is on the disks of `
+          + `${there.join(', ') || 'nobody'}; expected a majority of ${now.voters.join(', ')}`);
       }
       membership.committed(entry);
       const held = contentsOf(history.state), applied = history.take(entry);
@@ -257,8 +257,8 @@ export function createChecker(
     for (const [committed, last] of committedIn) {
       if (committed >= term || holds(disk, last.index, last.term)) continue;
       report('leader-completeness',
-        `${peer.name} leads in term ${term} without entry ${last.index} of term ${last.term}, `
-        + `which was committed in term ${committed}`);
+        `${peer.name} became leader of term ${term} without entry ${last.index} of term ${last.term}, which was `
+        + `committed in term ${committed}`);
     }
   }
 
@@ -267,7 +267,7 @@ export function createChecker(
     matching.looked(peer.id, now);
     if (now.term === before.term && now.role === before.role) return;
     if (now.term < before.term) {
-      report('terms-grow', `${peer.name} went from term ${before.term} to ${now.term}`);
+      report('terms-grow', `${peer.name} went back from term ${before.term} to term ${now.term}`);
     }
     election.observe(peer.id, now.role, now.term);
     if (now.role === 'leader') checkLeader(peer);
@@ -278,8 +278,8 @@ export function createChecker(
     if (before.role !== 'leader' || now.role !== 'leader' || now.term !== before.term) return;
     const term = log.termAt(peer.id, now.commit);
     if (term === null || term === now.term) return;
-    report('commits-own-term', `${peer.name} leads in term ${now.term} and commits entry ${now.commit} of `
-      + `term ${term} by counting`);
+    report('commits-own-term', `${peer.name}, leader of term ${now.term}, committed entry ${now.commit} of the earlier `
+      + `term ${term} by counting replicas; only an entry of its own term may commit that way`);
   }
 
   /** Commit index or applied index are not what they were. */
@@ -287,8 +287,8 @@ export function createChecker(
     const { revision } = state;
     if (now.commit < before.commit || revision < before.revision) {
       report('commit-grows',
-        `${peer.name} went back from ${before.commit} (applied ${before.revision}) to `
-        + `${now.commit} (applied ${revision})`);
+        `${peer.name} went back from commit index ${before.commit} (applied ${before.revision}) to ${now.commit} `
+        + `(applied ${revision})`);
     }
     if (now.commit > before.commit) checkCount(peer, now, before);
     if (revision > history.applied()) commit(peer, now, before.voters, revision);

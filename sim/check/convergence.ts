@@ -70,21 +70,25 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
 function cluster({ machines, lost, history }: ConvergenceView): string | null {
   const leaders = machines.filter(({ log }) => log?.role === 'leader');
   const leader = leaders[0]?.log;
-  if (leader === undefined || leader === null || leaders.length !== 1) return `${leaders.length} leaders`;
-  if (!leader.ready) return 'the leader is not ready';
+  if (leader === undefined || leader === null || leaders.length !== 1) {
+    return `there are ${leaders.length} leaders; expected one`;
+  }
+  if (!leader.ready) return 'the leader has not committed an entry of its term';
   if (leader.members.length !== machines.length + lost.length) return `${leader.members.length} members`;
   const voters = votersMissing(machines, lost, leader);
   if (voters !== null) return voters;
-  if (leader.lastIndex !== leader.commit) return `entries up to ${leader.lastIndex} are not committed`;
+  if (leader.lastIndex !== leader.commit) {
+    return `the leader's log ends at index ${leader.lastIndex}, but only ${leader.commit} is committed`;
+  }
   for (const { name, address, log, applied } of machines) {
-    if (log === null) return `${name} is not caught up`;
+    if (log === null) return `${name} has not caught up with the log`;
     const known = leader.members.find((each) => each.name === name)?.addresses ?? [];
-    if (!known.includes(address)) return `${name} is at ${address}, and members look for it at ${known}`;
+    if (!known.includes(address)) return `${name} listens on ${address}, but the member list has ${known}`;
     if (log.term !== leader.term && log.role !== 'learner') {
-      return `${name} is in term ${log.term}, not ${leader.term}`;
+      return `${name} is in term ${log.term}; expected the leader's term ${leader.term}`;
     }
-    if (log.leader !== leader.leader) return `${name} follows ${log.leader}`;
-    if (applied !== history.applied()) return `${name} has applied ${applied} of ${history.applied()}`;
+    if (log.leader !== leader.leader) return `${name} follows ${log.leader}; expected ${leader.leader}`;
+    if (applied !== history.applied()) return `${name} has applied ${applied} of ${history.applied()} entries`;
   }
   return null;
 }
@@ -95,11 +99,14 @@ function votersMissing(
 ): string | null {
   const wanted = votersFor(machines.length + lost.length);
   const dead = members.filter(({ voter, name }) => voter && lost.includes(name)).length;
-  if (lost.length === 0) return voters.length === wanted ? null : `${voters.length} voters, not ${wanted}`;
+  if (lost.length === 0) {
+    return voters.length === wanted ? null : `there are ${voters.length} voters; expected ${wanted}`;
+  }
   const alive = voters.length - dead;
-  if (alive * 2 <= voters.length) return `only ${alive} of ${voters.length} voters live`;
+  if (alive * 2 <= voters.length) return `only ${alive} of ${voters.length} voters are alive, which is no quorum`;
   const learners = machines.length - alive;
-  return dead > 0 && learners > 0 ? `${dead} of ${voters.length} voters are lost, and ${learners} could vote`
+  return dead > 0 && learners > 0
+    ? `${dead} of ${voters.length} voters are lost, and have not been replaced by any of the ${learners} learners`
     : null;
 }
 
@@ -107,18 +114,20 @@ function nodes({ machines, lost }: ConvergenceView, state: State): string | null
   for (const name of lost) {
     const node = get<Node>(state, objectKey(resources.nodes, '', name));
     const ready = node?.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
-    if (node !== null && ready !== 'Unknown') return `node ${name} is lost, and still ready: ${ready}`;
+    if (node !== null && ready !== 'Unknown') {
+      return `node ${name} is lost, but its Ready condition is ${ready}; expected Unknown`;
+    }
   }
   for (const { name, hostIP } of machines) {
     const node = get<Node>(state, objectKey(resources.nodes, '', name));
     if (node === null) return `node ${name} is not registered`;
     const said = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-    if (said !== hostIP) return `node ${name} is at ${hostIP}, and says ${said}`;
+    if (said !== hostIP) return `node ${name} reports the address ${said}; expected ${hostIP}`;
     const ready = node.status?.conditions?.find(({ type }) => type === 'Ready');
     if (ready?.status !== 'True') return `node ${name} is not ready: ${ready?.reason} ${ready?.message}`;
-    if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
+    if (node.spec?.unschedulable === true) return `node ${name} is still cordoned`;
     const taint = node.spec?.taints?.[0];
-    if (taint !== undefined) return `node ${name} has the taint ${taint.key}`;
+    if (taint !== undefined) return `node ${name} still has the taint ${taint.key}`;
   }
   return null;
 }
@@ -129,7 +138,7 @@ function namespaces(view: ConvergenceView, state: State): string | null {
     .map(({ metadata }) => metadata.namespace));
   const leaving = list(state, resources.namespaces)
     .find(({ metadata }) => metadata.deletionTimestamp !== undefined && !held.has(metadata.name));
-  return leaving === undefined ? null : `namespace ${leaving.metadata.name} is being deleted`;
+  return leaving === undefined ? null : `namespace ${leaving.metadata.name} is still being deleted`;
 }
 
 /** Its next version waits until every pod of the last one has ended: one that is stranded never says so. */
@@ -148,21 +157,23 @@ function workloads(view: ConvergenceView, state: State): string | null {
   for (const one of list<Deployment>(state, resources.deployments)) {
     const { name, generation, deletionTimestamp } = one.metadata;
     const { status = {} } = one, wanted = one.spec.replicas ?? 1;
-    if (deletionTimestamp !== undefined) return `deployment ${name} is being deleted`;
+    if (deletionTimestamp !== undefined) return `Deployment ${name} is still being deleted`;
     if (isHeldUp(view, state, one) || isInLeavingNamespace(state, one)) continue;
-    if (status.observedGeneration !== generation) return `deployment ${name} is not observed`;
+    if (status.observedGeneration !== generation) {
+      return `Deployment ${name} has an observedGeneration behind its generation`;
+    }
     for (const field of ['replicas', 'updatedReplicas', 'readyReplicas', 'availableReplicas'] as const) {
       if ((status[field] ?? 0) !== wanted) {
-        return `deployment ${name} has ${field} ${status[field] ?? 0} of ${wanted}`;
+        return `Deployment ${name} has ${field} ${status[field] ?? 0}; expected ${wanted}`;
       }
     }
   }
   for (const one of list<ReplicaSet>(state, resources.replicaSets)) {
     const { name, deletionTimestamp } = one.metadata;
     const { status } = one, wanted = one.spec.replicas ?? 1;
-    if (deletionTimestamp !== undefined) return `replica set ${name} is being deleted`;
+    if (deletionTimestamp !== undefined) return `ReplicaSet ${name} is still being deleted`;
     if ((status?.replicas ?? 0) !== wanted && !isInLeavingNamespace(state, one)) {
-      return `replica set ${name} has ${status?.replicas ?? 0} of ${wanted}`;
+      return `ReplicaSet ${name} has ${status?.replicas ?? 0} replicas; expected ${wanted}`;
     }
   }
   return null;
@@ -175,14 +186,16 @@ function workloads(view: ConvergenceView, state: State): string | null {
 function jobs(view: ConvergenceView, state: State): string | null {
   const cron = list(state, resources.cronJobs)
     .find((each) => !isHeldBack(view, state, each) && (each as CronJob).spec.suspend !== true);
-  if (cron !== undefined) return `cronjob ${cron.metadata.name} goes on, and its owner takes it away`;
+  if (cron !== undefined) return `CronJob ${cron.metadata.name} is still active; expected its user to have deleted it`;
   for (const job of list<Job>(state, resources.jobs)) {
     const { name, uid } = job.metadata, isOver = endOf(job) !== null;
-    if (isOver && job.spec.ttlSecondsAfterFinished !== undefined) return `job ${name} is over, and to go`;
+    if (isOver && job.spec.ttlSecondsAfterFinished !== undefined) {
+      return `Job ${name} has finished, but has not been deleted after its TTL`;
+    }
     if (isOver || job.spec.suspend === true) continue;
     const isHeld = dependents(state, uid).some(({ object }) => isStranded(view, object as Pod)
       || ((object as Pod).spec.nodeName ?? '') === '');
-    if (!isHeld) return `job ${name} goes on`;
+    if (!isHeld) return `Job ${name} has not finished`;
   }
   return null;
 }
@@ -215,7 +228,7 @@ function unplaced(state: State): string | null {
   for (const pod of list<Pod>(state, resources.pods)) {
     if ((pod.spec.nodeName ?? '') !== '') continue;
     const node = feasibleNode(state, pod);
-    if (node !== null) return `pod ${pod.metadata.name} has no node, and would fit on ${node}`;
+    if (node !== null) return `pod ${pod.metadata.name} is not scheduled, although it fits on ${node}`;
   }
   return null;
 }
@@ -234,16 +247,16 @@ function strays(view: ConvergenceView, state: State): string | null {
   for (const { key, object } of everything(state)) {
     const { resource } = splitKey(key), { ownerReferences: owners = [], labels = {} } = object.metadata;
     if (isLeaving(object) && !isHeldBack(view, state, object)) {
-      return `${key} is to go with what it owns, or without it, and nobody sees to it`;
+      return `${key} is still being deleted: nothing has removed its finalizer`;
     }
     if (!owned.includes(resource)) continue;
     if (resource === resources.replicaSets && owners.length === 0 && hashLabel in labels) {
-      return `${key} was made for a Deployment and is nobody's`;
+      return `${key} was created for a Deployment, but has no owner`;
     }
     if (resource === resources.pods && isStranded(view, object as Pod)) continue;
     const [owner] = owners;
     if (owner !== undefined && !owners.some(({ uid }) => isThere(state, uid))) {
-      return `${key} has lost its ${owner.kind} ${owner.name}`;
+      return `${key} still exists, although its owner ${owner.kind} ${owner.name} is gone`;
     }
   }
   return null;
@@ -259,10 +272,12 @@ function pods(view: ConvergenceView, state: State): string | null {
     if (isStranded(view, pod)) continue;
     // A daemon is never evicted for an outage.
     if (view.lost.includes(pod.spec.nodeName ?? '') && controllerOf(pod)?.kind === 'DaemonSet') continue;
-    if (deletionTimestamp !== undefined) return `pod ${name} is being deleted`;
+    if (deletionTimestamp !== undefined) return `pod ${name} is still being deleted`;
     if ((pod.spec.nodeName ?? '') === '' || isOver(pod)) continue;
-    if (phase !== 'Running') return `pod ${name} is ${phase} on ${pod.spec.nodeName}: ${waitingReason(pod)}`;
-    if (pod.spec.restartPolicy !== 'Always') return `pod ${name} still runs`;
+    if (phase !== 'Running') {
+      return `pod ${name} is ${phase} on ${pod.spec.nodeName}, not Running: ${waitingReason(pod)}`;
+    }
+    if (pod.spec.restartPolicy !== 'Always') return `pod ${name} should have run to completion, but is still running`;
     const ready = conditions.find(({ type }) => type === 'Ready');
     if (ready?.status !== 'True') {
       return `pod ${name} is not ready on ${pod.spec.nodeName}: ${waitingReason(pod)}`;
@@ -286,12 +301,12 @@ function services(state: State): string | null {
       .filter(({ metadata }) => metadata.labels?.[serviceNameLabel] === name)
       .flatMap(({ endpoints = [] }) => endpoints.filter(({ conditions }) => conditions?.ready === true))
       .flatMap(({ addresses }) => addresses).sort();
-    if (wanted.join() !== found.join()) return `service ${name} has the endpoints ${found}, not ${wanted}`;
+    if (wanted.join() !== found.join()) return `Service ${name} has the endpoints [${found}]; expected [${wanted}]`;
   }
   for (const object of list(state, resources.endpointSlices)) {
     const owner = object.metadata.ownerReferences?.[0];
     if (owner !== undefined && !isThere(state, owner.uid)) {
-      return `endpoint slice ${keyOf(resources.endpointSlices, object)} has lost its service`;
+      return `EndpointSlice ${keyOf(resources.endpointSlices, object)} still exists, although its Service is gone`;
     }
   }
   return null;
@@ -317,7 +332,7 @@ function running({ containers, lost }: ConvergenceView, state: State): string | 
     const { name, uid } = pod.metadata;
     const dead = pod.spec.containers.find((each) => !live.has(`${pod.spec.nodeName}/${uid}/${each.name}`));
     if (dead !== undefined) {
-      return `container ${dead.name} of pod ${name} does not run on ${pod.spec.nodeName}`;
+      return `container ${dead.name} of pod ${name} is not running on ${pod.spec.nodeName}`;
     }
   }
   return null;
@@ -334,13 +349,13 @@ function routes({ machines }: ConvergenceView, state: State): string | null {
     const ready = readyPods(state, 'default', selector);
     for (const machine of machines) {
       const wrong = misrouted(service, ready, machine.routes);
-      if (wrong !== null) return `${machine.name} routes service ${name}, ${wrong}`;
+      if (wrong !== null) return `${machine.name} routes Service ${name} wrongly: ${wrong}`;
     }
   }
   const known = new Set(list<Service>(state, resources.services).map(({ spec }) => spec.clusterIP));
   for (const machine of machines) {
     const stale = machine.routes.find(({ clusterIP }) => !known.has(clusterIP || 'None'));
-    if (stale !== undefined) return `${machine.name} still routes ${stale.name}`;
+    if (stale !== undefined) return `${machine.name} still routes ${stale.name}, although that Service is gone`;
   }
   return sharedAddress(machines);
 }
@@ -353,18 +368,21 @@ function orphans({ machines, lost, containers }: ConvergenceView, state: State):
   for (const { machine, container } of containers.live()) {
     const { pod, id } = container;
     if (lost.includes(machine)) continue;
-    if (!belongs(machine, pod)) return `container ${id} of ${pod.namespace}/${pod.name} lives on ${machine}`;
+    if (!belongs(machine, pod)) {
+      return `container ${id} still runs on ${machine}, although pod `
+        + `${pod.namespace}/${pod.name} is gone or on another node`;
+    }
     const object = get<Pod>(state, objectKey(resources.pods, pod.namespace, pod.name));
     if (object !== null && isOver(object)) {
-      return `container ${id} of ${pod.name}, which is over, lives on ${machine}`;
+      return `container ${id} still runs on ${machine}, although pod ${pod.name} has ended`;
     }
   }
   for (const machine of machines) {
     const orphan = machine.sandboxes.find(({ pod }) => !belongs(machine.name, pod));
-    if (orphan !== undefined) return `sandbox ${orphan.id} is left on ${machine.name}`;
+    if (orphan !== undefined) return `sandbox ${orphan.id} is still on ${machine.name}, although its pod is gone`;
     const pods = machine.sandboxes.map(({ pod }) => pod.uid);
     const twice = machine.sandboxes.find(({ pod }, at) => pods.indexOf(pod.uid) < at);
-    if (twice !== undefined) return `pod ${twice.pod.name} has two sandboxes on ${machine.name}`;
+    if (twice !== undefined) return `pod ${twice.pod.name} has two sandboxes on ${machine.name}; expected one`;
   }
   return null;
 }

@@ -106,7 +106,8 @@ export function startWorker({ launch, limitMs: fixedMs, file = mainFile }: Worke
     return new Promise((finish, fail) => {
       if (lost !== null) return fail(lost);
       const limitMs = fixedMs ?? patienceMs(request.job.plan);
-      const timer = setTimeout(() => lose('stuck', `no end after ${Math.round(limitMs / 1000)} s`), limitMs);
+      const timer = setTimeout(() => lose('stuck',
+        `it had not finished after ${Math.round(limitMs / 1000)} s`), limitMs);
       waiting = {
         done(reply) {
           clearTimeout(timer);

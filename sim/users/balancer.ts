@@ -61,6 +61,6 @@ function judge({ history, report }: BalancerOptions, name: string, { metadata }:
   if (change === null || change.previous === null) return;
   const before = change.previous as Service, now = change.object as Service;
   if (sameContent(before.spec, now.spec)) return;
-  report('status-keeps-spec', `the status of Service ${name} was written at ${revision}, and its spec is `
-    + `${JSON.stringify(now.spec)}, not ${JSON.stringify(before.spec)}`);
+  report('status-keeps-spec', `a status update of Service ${name} at revision ${revision} changed its spec from `
+    + `${JSON.stringify(before.spec)} to ${JSON.stringify(now.spec)}`);
 }

@@ -73,12 +73,12 @@ export function startBookkeeper(client: UserClient, options: BookkeeperOptions):
   function answered(shelf: Shelf, call: Call, name: string | null, result: Result): void {
     const { status, object, peer } = result;
     if (isFinal(result) && status !== 429 && status !== 503) {
-      return report('finds-its-own', `${who} on ${peer} is refused ${call.method} ${call.path} `
-        + `${JSON.stringify(call.body)}: ${messageOf(result)}`);
+      return report('finds-its-own', `${who} expected ${call.method} ${call.path} ${JSON.stringify(call.body)} to `
+        + `succeed on ${peer}, but got: ${messageOf(result)}`);
     }
     if (status >= 300 || name === null) return;
     newest = Math.max(newest, Number(object.metadata.resourceVersion));
-    shelf.book.read(found(shelf, [object]), (each) => each === name, `${who}, who writes it on ${peer},`);
+    shelf.book.read(found(shelf, [object]), (each) => each === name, `${who}, in the reply to its write on ${peer},`);
   }
 
   /** Makes it, or changes what is there. */
@@ -167,7 +167,7 @@ export function startBookkeeper(client: UserClient, options: BookkeeperOptions):
         const { continue: token = '' } = metadata;
         if (token !== '') return page(`continue=${encodeURIComponent(token)}`, items);
         shelf.book.read(found(shelf, items), (_, said) => picks(terms, labelsOf(said)),
-          `${who}, who lists ${shelf.path}?${queryOf(terms, limit)} on ${result.peer},`);
+          `${who}, listing ${shelf.path}?${queryOf(terms, limit)} on ${result.peer},`);
         done();
       });
     };
@@ -181,7 +181,7 @@ export function startBookkeeper(client: UserClient, options: BookkeeperOptions):
     const begins = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan';
     const query = queryOf(terms, 'watch=1&allowWatchBookmarks=true',
       ...isAny ? ['resourceVersion=0'] : [begins, sinceLast()]);
-    const reader = `${who}, who watches ${shelf.path}?${query},`;
+    const reader = `${who}, watching ${shelf.path}?${query},`;
     let isJudged = !isAny, isOver = false;
     const end = (): void => {
       if (isOver) return;

@@ -26,7 +26,7 @@ export function startElector(client: UserClient, world: World, options: UserOpti
     if (endMs <= nowMs()) return;
     const [rival] = [...actsUntil].find(([other, ms]) => other !== instance && ms > nowMs()) ?? [];
     if (rival !== undefined) {
-      world.report('one-primary', `the instances on peers ${instance} and ${rival} both act as the primary`);
+      world.report('one-primary', `the instances on peers ${instance} and ${rival} both acted as the primary at once`);
     }
     actsUntil.set(instance, endMs);
   }
@@ -43,7 +43,8 @@ export function startElector(client: UserClient, world: World, options: UserOpti
         const { metadata: { resourceVersion }, spec } = result.object as Lease;
         if (Number(resourceVersion) < current) {
           world.report('never-stale',
-            `${result.peer} gives a program version ${resourceVersion} of a Lease that was at ${current} when it asked`);
+            `${result.peer} gave a program revision ${resourceVersion} of a Lease; expected at least ${current}, which `
+            + 'was current when it asked');
         }
         if (resourceVersion === taken.version && nowMs() >= taken.fromMs) act(instance, askedMs + actsForMs);
         if (spec?.holderIdentity === identity || !random.chance(1, 8 * world.plan.peers)) return next();
@@ -74,7 +75,8 @@ export function startElector(client: UserClient, world: World, options: UserOpti
       }
       if (nowMs() - behind.sinceMs > watchLagMsMax) {
         world.report('never-stale',
-          `peer ${instance} keeps a watch open for ${watchLagMsMax} ms without showing version ${behind.version}`);
+          `peer ${instance} kept a watch open for ${watchLagMsMax} ms without delivering revision ${behind.version}; `
+          + 'expected it to deliver it or end the watch');
       }
       client.later(1_000, look);
     }

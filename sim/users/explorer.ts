@@ -75,7 +75,7 @@ export function* lifeOf(resource: Resource, number: number, random: Random): Scr
     const found = yield read;
     const object = read.path === collection ? listAt(found.object, 'items')[0] as KubeObject | undefined : found.object;
     if (stepOf(object) !== stepOf(stored)) {
-      return `${unexpected(read, found)}: step ${stepOf(object)}, not ${stepOf(stored)}`;
+      return `${unexpected(read, found)}: it shows step ${stepOf(object)}; expected step ${stepOf(stored)}`;
     }
   }
   return yield* deletionOf(resource, stored, random);
@@ -84,7 +84,8 @@ export function* lifeOf(resource: Resource, number: number, random: Random): Scr
 const stepOf = (object: KubeObject | null | undefined): string => object?.metadata.labels?.['step'] ?? 'none';
 
 const unexpected = ({ method, patch, query }: Call, result: Result): string =>
-  [method, patch, query, 'on', result.peer, 'answers', result.status, messageOf(result)].filter(Boolean).join(' ');
+  [method, patch, query, 'on', result.peer, 'got the unexpected status', result.status, messageOf(result)]
+    .filter(Boolean).join(' ');
 
 function writeQuery(random: Random, { query }: Call, dryRun: boolean): string {
   const params = new URLSearchParams(query);
@@ -125,7 +126,8 @@ function* deletionOf(resource: Resource, { metadata: { name, uid } }: KubeObject
     const { status, object } = yield { method: 'GET', path };
     const isLive = status === 200 && object.metadata.deletionTimestamp === undefined;
     if (isLive !== (call === inert)) {
-      return `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and it is ${isLive ? 'live' : 'deleted'}`;
+      return `${unexpected(call, result)} to ${JSON.stringify(call.body)}, and the object is `
+        + `${isLive ? 'still there' : 'deleted'}`;
     }
   }
   return null;

@@ -78,8 +78,8 @@ export function startGuest(client: UserClient, { report, untilMs, nowMs }: Guest
       const may = !isHis ? false : before === isIn && result?.warning === null ? isIn : null;
       const isRefused = result?.status === 403;
       if (isAnswered(result) && may === isRefused) {
-        report('rights-have-walls', `${result.peer} ${isRefused ? 'refuses' : 'serves'} a guest who `
-          + `${may ? 'may' : 'may not'}: ${call.method} ${call.path}: ${result.status}`);
+        report('rights-have-walls', `${result.peer} answered a guest's ${call.method} ${call.path} with `
+          + `${result.status}, although its roles ${may ? 'allow' : 'forbid'} that`);
       }
       next();
     });

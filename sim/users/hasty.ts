@@ -50,8 +50,8 @@ export function startHasty(client: UserClient, { report, untilMs, nowMs }: Hasty
       const { deletionTimestamp: end, deletionGracePeriodSeconds: left = 0 } = result?.object.metadata ?? {};
       const isLate = seconds === 0 || end === undefined || left > seconds;
       if (result?.status === 200 && result.warning === null && isLate) {
-        report('goes-as-asked', `${name} was deleted with a grace of ${seconds} s, and ${result.peer} shows `
-          + `it with ${end === undefined ? 'no end' : `${left} s`}`);
+        report('goes-as-asked', `${name} was deleted with a grace period of ${seconds} s, but ${result.peer} shows `
+          + `${end === undefined ? 'no deletion' : `${left} s`}`);
       }
       done();
     });

@@ -36,7 +36,8 @@ export function startMonitor(client: UserClient, world: World, { untilMs, nowMs 
         .map(({ env }) => Number(env?.find(({ name }) => name === 'SIM_MEMORY_MIB')?.value ?? 8) * 2 ** 20);
     });
     if (!truths.includes(bytes)) {
-      world.report('stats-are-true', `${page} gives ${container} of ${pod} ${bytes} bytes, not ${truths[0]}`);
+      world.report('stats-are-true',
+        `${page} reports ${bytes} bytes for ${container} of ${pod}; expected ${truths[0]}`);
     }
   }
 
@@ -56,7 +57,7 @@ export function startMonitor(client: UserClient, world: World, { untilMs, nowMs 
         const isSteady = askedMs > untilMs + 20_000 && !machine.lost && running().join() === before.join();
         steadyMisses = isSteady && figures.length === 0 && before.length > 0 ? steadyMisses + 1 : 0;
         if (steadyMisses === 3) {
-          world.report('stats-are-true', `${path} shows none of ${before.length} running containers`);
+          world.report('stats-are-true', `${path} reports none of the ${before.length} running containers`);
         }
       },
     });
@@ -69,7 +70,8 @@ export function startMonitor(client: UserClient, world: World, { untilMs, nowMs 
       }));
       const total = figures.reduce((sum, { bytes }) => sum + bytes, 0);
       if (total !== memory.workingSetBytes) {
-        world.report('stats-are-true', `${page} gives ${pod} other than the sum of its containers`);
+        world.report('stats-are-true',
+          `${page} reports ${memory.workingSetBytes} bytes for ${pod}; expected ${total}, the sum of its containers`);
       }
       return figures;
     });
@@ -87,7 +89,8 @@ export function startMonitor(client: UserClient, world: World, { untilMs, nowMs 
     const stream = world.request(random.between(1, world.plan.peers), request, {
       answer() { /* The container doesn't run. */ },
       broken() { /* Neither does the peer. */ },
-      flow(_, text) { if (!'hello\n'.includes(text)) world.report('logs-are-true', `echo in ${name} printed ${text}`); },
+      flow(_, text) { if (!'hello\n'.includes(text)) world.report('logs-are-true',
+        `echo in ${name} printed ${text}; expected hello`); },
     });
     client.later(10_000, () => stream.close());
   }

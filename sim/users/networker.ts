@@ -53,12 +53,13 @@ export function startNetworker(client: UserClient, world: World, options: UserOp
     ]);
     life.dns.query({ name, type }, (answer) => {
       const wrong = wrongAnswer(viewOfState(life.peer.state()), namespace, node, { name, type }, answer);
-      if (wrong !== null) world.report('dns-matches-state', `${node} answers ${type} ${name} with ${wrong}`);
+      if (wrong !== null) world.report('dns-matches-state', `${node} answered the query ${type} ${name} with ${wrong}`);
     });
     life.dns.query({ name: '192-0-2-1.default.pod.cluster.local', type: 'A' }, ({ records }) => {
       const isKnown = viewOfState(life.peer.state()).get(resources.namespaces, '', 'default') !== null;
       if (isKnown && records[0]?.data !== '192.0.2.1') {
-        world.report('dns-matches-state', `${node} does not resolve a pod's address`);
+        world.report('dns-matches-state',
+          `${node} resolved a pod's address name to ${records[0]?.data ?? 'nothing'}; expected 192.0.2.1`);
       }
     });
   }
@@ -77,7 +78,8 @@ export function startNetworker(client: UserClient, world: World, options: UserOp
     const isRefused = deniesOutsideNames(view, asker);
     life.dns.query({ name: 'example.org', type: 'A' }, ({ code }) => {
       if (isRefused === null || isRefused === (code === 'REFUSED')) return;
-      world.report('policies-hold', `${node} answers ${asker.metadata.name} with ${code} for an outside name`);
+      world.report('policies-hold', `${node} answered ${asker.metadata.name}'s query for an outside name with ${code}, `
+        + `but its policies ${isRefused ? 'deny' : 'allow'} that query`);
     }, ip);
   }
   client.later(5_000, lookUp);

@@ -77,6 +77,6 @@ function judge({ history, report }: OperatorOptions, { isClosed }: Way, { metada
   const open = versions
     .find((one) => one?.metadata.uid === uid && !isClosed((one as Node).spec ?? {}));
   if (open === undefined || open === null) return;
-  report('cordon-lasts', `node ${name} was closed at ${resourceVersion}, and is open at `
-    + `${open.metadata.resourceVersion}`);
+  report('cordon-lasts', `node ${name} was cordoned at revision ${resourceVersion}, but is schedulable at revision `
+    + `${open.metadata.resourceVersion} without an uncordon`);
 }

@@ -38,7 +38,8 @@ export function startReader(client: UserClient, { untilMs, nowMs, report }: Read
         const upTo = text.indexOf(`shoal: ${brokenMark}`);
         const shown = upTo < 0 ? text : text.slice(0, upTo);
         if (!whole.startsWith(shown)) {
-          report('logs-are-true', `${client.name} reads of ${pod}: ${JSON.stringify(text)}`);
+          report('logs-are-true', `${client.name} read a log of ${pod} that is not the beginning of what it printed: `
+            + `${JSON.stringify(text)}`);
         }
         next();
       },

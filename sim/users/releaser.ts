@@ -81,8 +81,8 @@ export function startReleaser(client: UserClient, options: ReleaserOptions): voi
         .toSorted((a, b) => revisionOf(b) - revisionOf(a));
       const image = last === undefined ? null : imageOf(last);
       if (before !== null && image !== before) {
-        options.report('releases-hold', `${client.name} takes back ${running}, and gets `
-          + `${image ?? 'nothing'}: before it ran ${before}`);
+        options.report('releases-hold', `${client.name} rolled back from ${running} and got ${image ?? 'nothing'}; `
+          + `expected the previous image ${before}`);
       }
       if (image === null) return next();
       release(image);

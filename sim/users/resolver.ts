@@ -34,7 +34,9 @@ export function startResolver(client: UserClient, world: World, applications: re
       const wrong = wrongDnsAnswer(life.peer.state(), node, service, answer);
       if (wrong !== null) world.report('dns-matches-state', `${node} answered for Service ${service} with ${wrong}`);
     });
-    if (mustAnswer && !answered) world.report('dns-matches-state', `${node} is running but did not answer`);
+    if (mustAnswer && !answered) {
+      world.report('dns-matches-state', `${node} is running, but did not answer a DNS query`);
+    }
   }
 
   client.later(thinkMsMax, act);

@@ -50,7 +50,7 @@ export function startAudits(world: World): () => Finding | null {
           if (why === null) return;
           first ??= why;
         }
-        if (first !== null) report(oracle, `${action} at ${entry.index}, but ${first}`);
+        if (first !== null) report(oracle, `${action} at revision ${entry.index}, but ${first}`);
       },
     };
   }

@@ -29,16 +29,16 @@ export function judgeTwin(world: World, settle: Settle): void {
   const twin = createWorld(calm(world.plan)), { state } = world.checker.history;
   for (const { number } of twin.machines) twin.heap.at(number, () => twin.start(number));
   twin.run(1_000);
-  if (settle(twin, formMs) === null) return passOn(world, twin, 'does not form');
+  if (settle(twin, formMs) === null) return passOn(world, twin, 'did not form a cluster');
   askInTurn(twin, desiredIn(state));
   const rested = settle(twin, twin.heap.nowMs() + settleMs);
-  if (rested === null) return passOn(world, twin, 'does not come to rest');
+  if (rested === null) return passOn(world, twin, 'did not settle');
   const found = endOf(state), expected = endOf(twin.checker.history.state);
   const wrong = [...new Set([...found.keys(), ...expected.keys()])].sort()
     .find((key) => found.get(key) !== expected.get(key));
   if (wrong === undefined) return;
-  world.report('same-end-state', `${wrong} is ${found.get(wrong) ?? 'not there'}, without faults it is `
-    + `${expected.get(wrong) ?? 'not there'}`);
+  world.report('same-end-state', `at the end ${wrong} is ${found.get(wrong) ?? 'missing'}; in a run without faults it `
+    + `is ${expected.get(wrong) ?? 'missing'}`);
 }
 
 function passOn(world: World, twin: World, what: string): void {
@@ -110,7 +110,7 @@ function ask(twin: World, n: number, { path, body }: Asked, done: () => void): v
   };
   twin.request(n % twin.machines.length + 1, request, {
     answer({ status, body: text }) {
-      if (status >= 300) return twin.report('converges', `${path} is answered ${status}: ${text}`);
+      if (status >= 300) return twin.report('converges', `${path} got status ${status}: ${text}`);
       done();
     },
     broken(reason) { twin.report('converges', `${path}: ${reason}`); },

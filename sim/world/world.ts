@@ -199,7 +199,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     // The operator does what the message says.
     const isTooOld = life.release === releases.previous && reason.includes('Shoal is too old');
     if (isTooOld) at.release = releases.current;
-    else if (!excused) return report('no-crash', `${at.name} stopped: ${reason}`);
+    else if (!excused) return report('no-crash', `${at.name} stopped by itself: ${reason}`);
     heap.at(heap.nowMs() + restartMs, () => start(at.number));
   }
 

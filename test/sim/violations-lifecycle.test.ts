@@ -78,7 +78,7 @@ test('at rest a pod says where it is, and what runs', () => {
   const say = (ip: string, ...live: string[]): string | null =>
     misreported(state, [{ name: 'a', sandboxes: [box(ip)] }], new Set(live));
   assert.is(say('10.0.0.1', 'one'), null);
-  assert.match(say('10.0.0.2', 'one') ?? '', /says that it is at 10.0.0.1/);
+  assert.match(say('10.0.0.2', 'one') ?? '', /reports 10.0.0.1; expected its address/);
   assert.match(say('10.0.0.1', 'two') ?? '', /which has ended/);
 });
 

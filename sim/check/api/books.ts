@@ -60,13 +60,14 @@ export function createBook(report: Report): Book {
       const shown = new Map(found.map(({ name, said }) => [name, said]));
       const names = new Set([...lines.keys(), ...shown.keys()]);
       if (shown.size < found.length) {
-        report('finds-its-own', `${who} is shown something twice: ${found.map(({ name }) => name).join()}`);
+        report('finds-its-own',
+          `${who} expected each object once, but got duplicates: ${found.map(({ name }) => name).join()}`);
       }
       for (const name of names) {
         const there = shown.get(name) ?? null, { may } = lineOf(name);
         const expected = may.map((said) => (said !== null && wants(name, said) ? said : null));
         if (expected.some((said) => sameContent(said, there))) continue;
-        return report('finds-its-own', `${who} finds of ${name} ${textOf(there)}, and it must be `
+        return report('finds-its-own', `${who} read ${name} as ${textOf(there)}; expected `
           + expected.map(textOf).join(' or '));
       }
     },
@@ -87,7 +88,7 @@ export function hear(
   heard.set(name, { revision, isThere: type !== 'DELETED' });
   const isNews = revision > (before?.revision ?? 0) && (before?.isThere === true) === (type !== 'ADDED');
   if (isNews) return;
-  const known = before === undefined ? 'was told nothing of it'
-    : `knows it ${before.isThere ? '' : 'to be gone '}at ${before.revision}`;
-  report('finds-its-own', `${who} is told ${type} ${name} at ${revision}, and ${known}`);
+  const known = before === undefined ? 'had never seen that object'
+    : `had already seen it ${before.isThere ? 'present' : 'deleted'} at revision ${before.revision}`;
+  report('finds-its-own', `${who} got the watch event ${type} ${name} at revision ${revision}, but ${known}`);
 }

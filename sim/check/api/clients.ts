@@ -44,10 +44,11 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
     const revision = revisionOf(object);
     const change = history.changeAt(key, revision);
     if (change === null) {
-      report('acknowledged-is-committed', `${who} was told of ${key} at ${revision}, which is not committed`);
+      report('acknowledged-is-committed',
+        `${who} was shown ${key} at revision ${revision}, but no such write was committed`);
     } else if (JSON.stringify(dataOf(change.object)) !== JSON.stringify(dataOf(object))) {
       report('acknowledged-is-committed',
-        `${who} was shown another ${key} at ${revision} than was committed`);
+        `${who} was shown ${key} at revision ${revision} with content other than what was committed`);
     }
   }
 
@@ -57,7 +58,7 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
         .find(({ object }) => JSON.stringify(dataOf(object)).includes(marker));
       if (found === undefined) continue;
       report('acknowledged-is-committed',
-        `${who} was refused a write of ${key} that took effect at ${found.revision}`);
+        `${who} was told that its write of ${key} failed, but it took effect at revision ${found.revision}`);
       return;
     }
   }
@@ -68,13 +69,15 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
       if (object === null) {
         const wentSince = history.after(key, floor, Infinity).some(({ type }) => type === 'DELETED');
         if (history.objectAt(key, floor) !== null && !wentSince) {
-          report('linearizable', `${who} does not find ${key}, which was acknowledged at ${floor}`);
+          report('linearizable',
+            `${who} could not find ${key}, although its write was acknowledged at revision ${floor}`);
         }
         return;
       }
       const revision = revisionOf(object);
       if (revision < floor) {
-        report('linearizable', `${who} reads ${key} at ${revision}, but ${floor} was acknowledged before`);
+        report('linearizable', `${who} read ${key} at revision ${revision}; expected at least ${floor}, which was `
+          + 'acknowledged before the read');
       }
       checkStored(key, object, who);
       seen(key, revision);
@@ -82,12 +85,14 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
     wrote({ key, floor }, object, after, who) {
       const revision = revisionOf(object);
       if (revision <= floor) {
-        report('linearizable', `${who} wrote ${key} at ${revision}, but ${floor} was acknowledged before`);
+        report('linearizable', `${who}'s write of ${key} got revision ${revision}; expected one above ${floor}, which `
+          + 'was acknowledged before it');
       }
       checkStored(key, object, who);
       const previous = history.changeAt(key, revision)?.previous?.metadata.resourceVersion ?? null;
       if (after !== null && previous !== after) {
-        report('compare-and-swap', `${who} replaced ${key} at ${previous}, but asked to replace ${after}`);
+        report('compare-and-swap',
+          `${who} asked to replace ${key} at revision ${after}, but replaced revision ${previous}`);
       }
       seen(key, revision);
     },
@@ -95,7 +100,7 @@ export function createClientsOracle(report: Report, history: History, nowMs: () 
       const gone = deletedSince(history, key, floor);
       if (gone.includes(after)) return;
       const at = gone.join(', ') || 'no revision';
-      report('compare-and-swap', `${who} deleted ${key} at ${at}, but asked to delete ${after}`);
+      report('compare-and-swap', `${who} asked to delete ${key} at revision ${after}, but deleted it at ${at}`);
     },
     refused(key, marker, who) { refusals.push({ key, marker, who }); },
     ended({ key, calledMs }, operation, who) {

@@ -27,7 +27,8 @@ export function createEffectsOracle(report: Report): EffectsOracle {
     const other = names.find((name) => !ofEveryEntry.includes(name) && now[name] !== before[name]);
     if (changes.length === 0 && other === undefined) return;
     const what = changes.map(({ type, key }) => `${type} ${key}`).join(', ');
-    report('all-or-nothing', `the command at ${index} is refused, and changes ${what || other}`);
+    report('all-or-nothing',
+      `the command at index ${index} was rejected and should change nothing, but it changed ${what || other}`);
   }
 
   function checkAccepted(state: State, { ops }: Command, { index, changes }: Applied): void {
@@ -38,13 +39,14 @@ export function createEffectsOracle(report: Report): EffectsOracle {
       const isDone = op.op === 'delete' ? found === undefined
         : found === undefined ? isLeaving(op) : found.metadata.uid === op.object.metadata.uid;
       if (isDone) continue;
-      report('all-or-nothing', `the command at ${index} is accepted, but not its ${op.op} of ${key}`);
+      report('all-or-nothing',
+        `the command at index ${index} was accepted, but its ${op.op} of ${key} was not applied`);
     }
     // What a namespace uses is counted with whatever changes it.
     const more = changes
       .find(({ key }) => !last.has(key) && splitKey(key).resource !== resources.resourceQuotas);
     if (more === undefined) return;
-    report('all-or-nothing', `the command at ${index} says nothing of ${more.key}, which it changes`);
+    report('all-or-nothing', `the command at index ${index} changed ${more.key}, which none of its operations names`);
   }
 
   return {

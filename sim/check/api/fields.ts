@@ -28,26 +28,37 @@ export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => str
       && (pod.spec.nodeName ?? '') !== '';
     const fenced = command.fence !== undefined, node = pod.spec.nodeName ?? '';
     if (spec && status && !binds) {
-      return tell(key, revision, 'spec and status at once');
+      return tell(key, revision, 'one write changed both spec and status, which have different writers');
     }
-    if (spec && fenced && !binds) return tell(key, revision, 'the spec of a pod by a controller');
+    if (spec && fenced && !binds) {
+      return tell(key, revision, `a controller changed the pod's spec, which only the API may do`);
+    }
     if (!status || fenced) return;
     const writer = nameOf(command.id.origin);
     if (writer !== node && !sameContent(withoutTarget(before), withoutTarget(pod))) {
-      tell(key, revision, `the status of a pod that is on ${node === '' ? 'no node' : node} by ${writer}`);
+      tell(key, revision, `${writer} changed the pod's status, which only its own node may do; the pod is on `
+        + `${node === '' ? 'no node' : node}`);
     }
   }
 
   function checkNode(command: Command, { key, revision, object }: Change, { spec, status }: Changed): void {
     if (command.fence !== undefined) return;
     const writer = nameOf(command.id.origin), { name } = (object as Node).metadata;
-    if (spec && status) return tell(key, revision, 'spec and status at once');
-    if (status && writer !== name) tell(key, revision, `the status of node ${name} by ${writer}`);
+    if (spec && status) {
+      return tell(key, revision, 'one write changed both spec and status, which have different writers');
+    }
+    if (status && writer !== name) {
+      tell(key, revision, `${writer} changed the status of node ${name}, which only that node may do`);
+    }
   }
 
   function checkCounted(command: Command, { key, revision }: Change, { spec, status }: Changed): void {
-    if (spec && status) return tell(key, revision, 'spec and status at once');
-    if (status && command.fence === undefined) tell(key, revision, 'a status that a controller counts');
+    if (spec && status) {
+      return tell(key, revision, 'one write changed both spec and status, which have different writers');
+    }
+    if (status && command.fence === undefined) {
+      tell(key, revision, 'the status was changed without a fence, but only a controller on the leader may write it');
+    }
   }
 
   /** The beginning of a deletion counts too. */
@@ -57,12 +68,12 @@ export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => str
     if (before === undefined) return;
     const counts = spec || (went === undefined && deletionTimestamp !== undefined);
     if (generation === before + (counts ? 1 : 0)) return;
-    report('generation-counts', `${key} is in generation ${generation} at ${revision}, after ${before}, and `
-      + `${counts ? 'what is desired' : 'nothing that is desired'} has changed`);
+    report('generation-counts', `${key} went from generation ${before} to ${generation} at revision ${revision}; `
+      + `expected ${before + Number(counts)}, since its spec ${counts ? 'changed' : 'did not change'}`);
   }
 
   function tell(key: string, revision: number, what: string): void {
-    report('one-writer-per-field', `${key} at ${revision}: ${what}`);
+    report('one-writer-per-field', `${key} at revision ${revision}: ${what}`);
   }
 
   return {

@@ -41,9 +41,9 @@ export function createQuotasOracle(report: Report): QuotasOracle {
       if (most === undefined || said === undefined) continue;
       const place = keyOf(resources.resourceQuotas, quota);
       if (grew && there > Number(most)) {
-        report('within-quota', `${place} allows ${most} ${name}, and there are ${there}`);
+        report('within-quota', `${place} allows ${most} ${name}, but there are ${there}`);
       } else if (counts === null ? Number(said) !== there : Number(said) < there) {
-        report('within-quota', `${place} says that ${said} ${name} are used, and there are ${there}`);
+        report('within-quota', `${place} reports ${said} ${name} in use, but there are ${there}`);
       }
     }
   }

@@ -34,8 +34,8 @@ export function createRecallOracle(report: Report, history: History): RecallOrac
       const wrong = shown === 'expired' ? 0 : expected.findIndex((each, n) => !isSame(each, shown[n]));
       if (wrong < 0 && shown.length === expected.length) return;
       const missed = expected[Math.max(0, wrong)];
-      report('watch-is-history', `a watch could go on from ${oldest} on ${name}, which has ${shown.length} `
-        + `changes since then, not ${expected.length}: ${missed?.type} ${missed?.key} at `
+      report('watch-is-history', `${name} would replay ${shown.length} changes to a watch from revision ${oldest}; `
+        + `expected ${expected.length}. The first difference is ${missed?.type} ${missed?.key} at revision `
         + `${missed?.revision}`);
     },
     opened(name) { since.delete(name); },

@@ -48,8 +48,8 @@ export function createWatchOracle(report: Report, history: History): WatchOracle
       const wrong = [...new Set([...expected.keys(), ...items.keys()])].sort()
         .find((key) => expected.get(key) !== items.get(key));
       if (wrong !== undefined) {
-        report('watch-is-history', `${who} lists ${prefix} at ${revision} with ${wrong} at `
-          + `${items.get(wrong) ?? 'no revision'}, not at ${expected.get(wrong) ?? 'none'}`);
+        report('watch-is-history', `${who} listed ${prefix} at revision ${revision} and got ${wrong} at `
+          + `${items.get(wrong) ?? 'no revision'}; expected ${expected.get(wrong) ?? 'none'}`);
       }
     },
     watched(scope, cursor, { type, object }, who) {
@@ -57,8 +57,8 @@ export function createWatchOracle(report: Report, history: History): WatchOracle
       const next = nextAfter(scope, cursor);
       if (type === 'BOOKMARK') {
         if (next !== undefined && next.revision <= revision) {
-          report('watch-is-history', `not bookmarkable: ${who} is told that all is seen up to ${revision}, `
-            + `but was not shown ${next.type} ${next.key} at ${next.revision}`);
+          report('watch-is-history', `${who} got a bookmark for revision ${revision} before the event ${next.type} `
+            + `${next.key} at revision ${next.revision}`);
         }
         return revision > cursor.revision ? { revision, seen: Infinity } : cursor;
       }
@@ -66,23 +66,23 @@ export function createWatchOracle(report: Report, history: History): WatchOracle
       const same = next !== undefined && next.revision === revision && next.type === type
         && next.key.endsWith(`/${namespace}/${name}`);
       if (same && !isShownAs(next.object, object)) {
-        report('watch-is-history', `not reliable: ${who} is shown another ${next.key} at ${revision} than `
-          + 'was committed');
+        report('watch-is-history', `${who} got a watch event for ${next.key} at revision ${revision} with content `
+          + 'other than what was committed');
       }
       if (!same) {
-        const broken = revision < cursor.revision ? 'ordered'
-          : revision === cursor.revision && cursor.seen === Infinity ? 'unique' : 'reliable';
+        const broken = revision < cursor.revision ? 'went backwards'
+          : revision === cursor.revision && cursor.seen === Infinity ? 'repeated an event' : 'skipped an event';
         const expected = next === undefined ? 'nothing' : `${next.type} ${next.key} at ${next.revision}`;
-        report('watch-is-history', `not ${broken}: ${who}, at ${cursor.revision}, is shown ${type} ${name} `
-          + `at ${revision}, but next is ${expected}`);
+        report('watch-is-history', `the watch of ${who} ${broken}: after revision ${cursor.revision} it got `
+          + `${type} ${name} at ${revision}; expected ${expected}`);
       }
       return { revision, seen: revision === cursor.revision ? cursor.seen + 1 : 1 };
     },
     resumed(scope, cursor, who) {
       const next = nextAfter(scope, cursor);
       if (next === undefined || next.revision !== cursor.revision) return;
-      report('watch-is-history', `not atomic, so not resumable: ${who} was shown a part of what changed at `
-        + `${cursor.revision}, not ${next.key}`);
+      report('watch-is-history',
+        `the watch of ${who} ended partway through revision ${cursor.revision}, so resuming it would skip ${next.key}`);
     },
   };
 }

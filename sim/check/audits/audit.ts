@@ -123,7 +123,7 @@ export function mismatch(
 ): string | null {
   for (const [name, pair] of Object.entries(pairs)) {
     const [found, wanted] = pair.map((value) => JSON.stringify(value ?? null));
-    if (found !== wanted) return `${subject} has ${name} ${found}, not ${wanted}`;
+    if (found !== wanted) return `${subject}: expected ${name} to be ${wanted}, but found ${found}`;
   }
   return null;
 }

@@ -28,11 +28,12 @@ export function auditAutoscalers({ report, drift }: AuditContext): Audit {
     commit: Commit, autoscaler: Autoscaler, target: Deployment, now: Rescale, past: readonly Rescale[],
   ): string | null {
     const { minReplicas = 1, maxReplicas, behavior } = autoscaler.spec, { from, to } = now;
-    if (from === 0) return 'a workload with no replicas is left alone';
+    if (from === 0) return 'a workload with no replicas must be left alone';
     if (from > maxReplicas || from < minReplicas) {
-      return to === (from > maxReplicas ? maxReplicas : minReplicas) ? null : 'that is not the nearest bound';
+      return to === (from > maxReplicas ? maxReplicas : minReplicas) ? null
+        : 'a workload outside its bounds must go to the nearest one';
     }
-    if (to < minReplicas || to > maxReplicas) return 'that is out of bounds';
+    if (to < minReplicas || to > maxReplicas) return 'that is outside minReplicas and maxReplicas';
     const isUp = to > from, rules = isUp ? behavior?.scaleUp : behavior?.scaleDown;
     const pods = Math.max(from, ...Array.from(commit.bases(), (view) =>
       view.list<Pod>(resources.pods, target.metadata.namespace)
@@ -40,21 +41,22 @@ export function auditAutoscalers({ report, drift }: AuditContext): Audit {
     const ratios = ratiosOf(autoscaler), highest = Math.max(...ratios.filter((ratio) => !Number.isNaN(ratio)));
     const tolerance = milliOf(rules?.tolerance ?? '0.1') / 1_000;
     if (isUp && (highest <= 1 + tolerance - 0.01 || to > Math.ceil(highest * pods * 1.01))) {
-      return `its highest metric is at ${highest} of its target`;
+      return `its highest metric is only ${highest} times its target`;
     }
     if (!isUp && ratios.some(Number.isNaN)) return 'one of its metrics can\'t be read';
     if (!isUp && ratios.some((ratio, at) =>
       isAverageOfTotal(autoscaler, at) && (ratio >= 1 - tolerance + 0.01 || to < ratio * from * 0.99))) {
-      return `its metrics are at ${ratios.join(', ')} of their targets`;
+      return `its metrics are ${ratios.join(', ')} times their targets, which needs more replicas`;
     }
     if (!now.isPrompt || past.some(({ byUser, isPrompt }) => !byUser && !isPrompt)) return null;
     // A scale-up shows that its result was recommended at that time.
     const last = past.at(-1), windowMs = (rules?.stabilizationWindowSeconds ?? 300) * 1_000;
     if (!isUp && last?.byUser === false && last.to > last.from && last.from >= minReplicas
       && autoscaler.metadata.generation === 1
-      && now.atMs - last.atMs < windowMs * (1 - drift) - 1_000) return `it scaled up ${Math.round(now.atMs - last.atMs)} ms ago`;
+      && now.atMs - last.atMs < windowMs * (1 - drift) - 1_000) return 'it scaled up '
+        + `${Math.round(now.atMs - last.atMs)} ms ago, within the stabilization window`;
     const step = allowedStep(rules, now, past.filter((each) => !each.byUser && each.term === now.term));
-    return Math.abs(to - from) <= step ? null : `its policies allow a step of ${step}`;
+    return Math.abs(to - from) <= step ? null : `its policies allow a step of at most ${step}`;
   }
 
   /** Each policy counts from the start of its period. Changes near that start may be on either side of it. */
@@ -85,9 +87,9 @@ export function auditAutoscalers({ report, drift }: AuditContext): Audit {
         rescales.set(target.metadata.uid, [...past, now]);
         if (now.byUser) continue;
         const autoscaler = commit.of<Autoscaler>(autoscalers)[0]?.object;
-        const why = autoscaler === undefined ? 'no autoscaler records that'
+        const why = autoscaler === undefined ? 'no autoscaler recorded that change in its status'
           : objection(commit, autoscaler, target, now, past);
-        if (why !== null) report(oracle, `${nameOf(target)} is scaled from ${from} to ${to}, but ${why}`);
+        if (why !== null) report(oracle, `${nameOf(target)} was scaled from ${from} to ${to}, but ${why}`);
       }
     },
     unsettled: (view) => firstFinding(oracle, view.list<Autoscaler>(autoscalers), (autoscaler) =>
@@ -121,11 +123,11 @@ function offTarget(view: View, autoscaler: Autoscaler): string | null {
   const replicas = view.get<Deployment>(resources.deployments, namespace, scaleTargetRef.name)?.spec.replicas;
   if (!replicas || queue === undefined) return null;
   if (metrics.length !== 1 || !isAverageOfTotal(autoscaler, 0)) {
-    return `autoscaler ${name} does not follow the queue alone yet`;
+    return `autoscaler ${name} still has metrics other than the queue`;
   }
   const exact = milliOf(queue) / milliOf(sourceOf(metrics[0])?.target.averageValue);
   const wanted = Math.max(minReplicas,
     Math.min(maxReplicas, Math.abs(exact / replicas - 1) <= 0.1001 ? replicas : Math.ceil(exact)));
   return replicas === wanted ? null
-    : `autoscaler ${name} has ${replicas} replicas for a queue of ${queue}, not ${wanted}`;
+    : `autoscaler ${name} has ${replicas} replicas for a queue of ${queue}; expected ${wanted}`;
 }

@@ -20,7 +20,7 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
       for (const { type, object: claim, before } of commit.of<PersistentVolumeClaim>(storage.claims)) {
         if (!commit.byLeader || before === null) continue;
         if (type === 'DELETED') {
-          commit.justify(oracle, `claim ${nameOf(claim)} is removed`, (view) => stillUsed(view, claim));
+          commit.justify(oracle, `claim ${nameOf(claim)} was removed`, (view) => stillUsed(view, claim));
         }
         else if (claim.status?.phase === 'Bound' && before.status?.phase === 'Pending') judgeBinding(commit,
           claim, before);
@@ -30,7 +30,7 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
           || claimNamesOf(pod).length === 0) {
           continue;
         }
-        commit.justify(oracle, `${nameOf(pod)} is bound to ${pod.spec.nodeName}`, (view) => unusableClaim(view, pod));
+        commit.justify(oracle, `${nameOf(pod)} was bound to ${pod.spec.nodeName}`, (view) => unusableClaim(view, pod));
       }
     },
     runtimeCall(_, call) {
@@ -40,7 +40,8 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
       if (call.call === 'set-up' && call.source.kind === 'local' && call.source.mustExist !== true) {
         const path = `/volumes/${call.source.handle}`;
         if (used.has(path) && !node.storage.files.has(path)) {
-          report('data-is-not-invented', `${node.name} creates ${path} again`);
+          report('data-is-not-invented',
+            `${node.name} created ${path} again, empty; expected it to report that the data is missing`);
         }
       }
       if (call.call !== 'delete-local') return;
@@ -48,7 +49,8 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
         .findLast(({ key }) => key.startsWith(storage.volumes) && key.endsWith(`/${call.handle}`))?.object;
       const policy = (volume as PersistentVolume | undefined)?.spec.persistentVolumeReclaimPolicy;
       if (policy !== 'Delete') {
-        report('volumes-are-kept', `${node.name} deletes the data of ${call.handle}, whose policy is ${policy}`);
+        report('volumes-are-kept',
+          `${node.name} deleted the data of ${call.handle}, although its reclaim policy is ${policy}`);
       }
     },
     unsettled(view) {
@@ -60,7 +62,7 @@ export function auditClaims({ report, history, nodes }: AuditContext): Audit {
           const missing = pod.spec.volumes?.find(({ name, ephemeral }) =>
             ephemeral && !view.get(storage.claims, pod.metadata.namespace, `${nameOf(pod)}-${name}`));
           return missing === undefined || isOver(pod) || isLeaving(view, pod) ? null
-            : `${nameOf(pod)} has no claim for ${missing.name}`;
+            : `${nameOf(pod)} still has no claim for its ephemeral volume ${missing.name}`;
         });
     },
   };
@@ -91,7 +93,7 @@ const freeFor = (view: View, claim: PersistentVolumeClaim): readonly PersistentV
 
 function stillUsed(view: View, claim: PersistentVolumeClaim): string | null {
   const user = usersOf(view, claim).find((pod) => pod.metadata.deletionGracePeriodSeconds !== 0 && !isOver(pod));
-  return user === undefined ? null : `${nameOf(user)} uses it`;
+  return user === undefined ? null : `pod ${nameOf(user)} still uses it`;
 }
 
 function judgeBinding(commit: Commit, claim: PersistentVolumeClaim, before: PersistentVolumeClaim): void {
@@ -103,7 +105,7 @@ function judgeBinding(commit: Commit, claim: PersistentVolumeClaim, before: Pers
   const isContested = (view: View): boolean => view.list<PersistentVolumeClaim>(storage.claims)
     .some((other) => other.metadata.uid !== claim.metadata.uid && other.spec.volumeName === undefined
       && other.spec.storageClassName === claim.spec.storageClassName);
-  commit.justify(oracle, `claim ${nameOf(claim)} is bound to ${nameOf(volume)}`, (view) => {
+  commit.justify(oracle, `claim ${nameOf(claim)} was bound to ${nameOf(volume)}`, (view) => {
     if (!fits(free ?? volume, claim)) return 'the volume does not fit';
     const kind = view.get<StorageClass>(storage.classes, '', claim.spec.storageClassName);
     const node =
@@ -113,7 +115,7 @@ function judgeBinding(commit: Commit, claim: PersistentVolumeClaim, before: Pers
         return 'the volume is not on the selected node';
       }
       return volume.spec.persistentVolumeReclaimPolicy === kind?.reclaimPolicy ? null
-        : 'the volume has another reclaim policy than its class';
+        : `the volume's reclaim policy differs from that of its class`;
     }
     const reserved = free.spec.claimRef;
     if (reserved !== undefined) {
@@ -126,7 +128,7 @@ function judgeBinding(commit: Commit, claim: PersistentVolumeClaim, before: Pers
     }
     const smaller = freeFor(view, claim).find((other) =>
       sizeOf(other) < sizeOf(volume) && other.spec.accessModes?.length === volume.spec.accessModes?.length);
-    return smaller === undefined || isContested(view) ? null : `${nameOf(smaller)} is smaller`;
+    return smaller === undefined || isContested(view) ? null : `the smaller volume ${nameOf(smaller)} fits too`;
   });
 }
 
@@ -137,11 +139,11 @@ function unusableClaim(view: View, pod: Pod): string | null {
     if (claim === null || isDeleting(claim)) return `claim ${name} is missing or being deleted`;
     const volume = view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName);
     if (volume === null || node === null || !selectsNode(volume.spec.nodeAffinity?.required, node)) {
-      return `claim ${name} has no volume there`;
+      return `claim ${name} has no volume that this node can use`;
     }
     const rival = usersOf(view, claim).find((other) => !isOver(other));
     if (rival !== undefined && claim.spec.accessModes?.includes('ReadWriteOncePod')) {
-      return `${nameOf(rival)} has claim ${name} to itself`;
+      return `claim ${nameOf(rival)} is ReadWriteOncePod, and ${name} uses it`;
     }
   }
   return null;
@@ -155,26 +157,26 @@ function unreclaimed(view: View, volume: PersistentVolume, isUp: (node: string |
   const wanted = claimRef?.uid === undefined ? 'Available' : policy === 'Retain' ? 'Released'
     : csi === undefined ? 'Failed' : 'gone';
   return phase === wanted && !isDeleting(volume) ? null
-    : `volume ${nameOf(volume)} is ${phase}, not ${isDeleting(volume) ? 'gone' : wanted}`;
+    : `volume ${nameOf(volume)} is ${phase}; expected it to be ${isDeleting(volume) ? 'gone' : wanted}`;
 }
 
 function unfinished(view: View, claim: PersistentVolumeClaim): string | null {
   const subject = `claim ${nameOf(claim)}`, owner = ownerOf(claim);
   if (isDeleting(claim)) {
-    return usersOf(view, claim).length > 0 ? null : `${subject} is being deleted, and no pod uses it`;
+    return usersOf(view, claim).length > 0 ? null : `${subject} is still being deleted, although no pod uses it`;
   }
   if (isLeaving(view, claim)) return null;
   if (owner?.kind === 'Pod'
     && view.get(resources.pods, claim.metadata.namespace, owner.name)?.metadata.uid !== owner.uid) {
-    return `${subject} has outlived its pod`;
+    return `${subject} still exists, although the pod that owns it is gone`;
   }
   const volume = view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName);
   if (claim.status?.phase === 'Bound') {
     return volume?.spec.csi !== undefined && bytesOf(claim.status.capacity?.['storage']) < requestOf(claim)
-      ? `${subject} has not been expanded` : null;
+      ? `${subject} has not been expanded to the size it requests` : null;
   }
   const waits =
     view.get<StorageClass>(storage.classes, '', claim.spec.storageClassName)?.volumeBindingMode === 'WaitForFirstConsumer';
   const [free] = waits || claim.spec.volumeName !== undefined ? [] : freeFor(view, claim);
-  return free === undefined ? null : `${subject} is pending, and ${nameOf(free)} fits it`;
+  return free === undefined ? null : `${subject} is still pending, although volume ${nameOf(free)} fits it`;
 }

@@ -47,23 +47,23 @@ export function auditContainerLives(context: AuditContext): Audit {
     const { periodSeconds = 10, initialDelaySeconds = 0, failureThreshold = 3 } = handlerOf(container, kind) ?? {};
     const sinceLastMs = nowMs() - streak.lastMs, ageMs = nowMs() - life.startedMs;
     if (kind !== 'readinessProbe' && streak.failures >= failureThreshold) {
-      return `after ${streak.failures} failures in a row`;
+      return `after ${streak.failures} failures in a row, which should have restarted the container`;
     }
     if (kind !== 'startupProbe' && container.startupProbe && !life.streaks.get('startupProbe')?.hasPassed) {
       return 'before its startup probe has passed';
     }
     if (hasTrueClocks && ageMs < initialDelaySeconds * 1_000 * (1 - drift) - 50) {
-      return `${Math.round(ageMs)} ms after its start`;
+      return `${Math.round(ageMs)} ms after its start; expected a delay of ${initialDelaySeconds} s`;
     }
     const isEager = kind === 'readinessProbe' && streak.failures > 0 && !streak.hasPassed;
     if (sinceLastMs < (isEager ? 1 : periodSeconds) * 1_000 / (1 + drift) - 50 && node.run === life.run) {
-      return `${Math.round(sinceLastMs)} ms after the last one`;
+      return `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${periodSeconds} s`;
     }
     const { timeoutSeconds = 1 } = handlerOf(container, kind) ?? {};
     const isLate = sinceLastMs < Infinity
       && sinceLastMs > Math.max(periodSeconds, timeoutSeconds) * 1_000 / (1 - drift) + 500;
     return isLate && node.host.inspect().sandboxes.some(({ id, running }) => id === life.fact.sandbox && running)
-      ? `only ${Math.round(sinceLastMs)} ms after the last one` : null;
+      ? `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${periodSeconds} s` : null;
   }
 
   /** A later version of the pod has another image, or a resize that asks for a restart. */
@@ -113,7 +113,8 @@ export function auditContainerLives(context: AuditContext): Audit {
         const becomesReady = conditionOf(pod, 'Ready')?.status === 'True'
           && (before === null || conditionOf(before, 'Ready')?.status !== 'True');
         if (becomesReady && gate !== undefined) {
-          report('ready-after-probes', `${nameOf(pod)} is ready without its gate ${gate.conditionType}`);
+          report('ready-after-probes',
+            `${nameOf(pod)} became ready before its readiness gate ${gate.conditionType} was true`);
         }
         for (const { name, ready, containerID = '' } of pod.status?.containerStatuses ?? []) {
           const life = lives.get(containerID.replace(/^.*:\/\//, ''));
@@ -121,7 +122,8 @@ export function auditContainerLives(context: AuditContext): Audit {
             continue;
           }
           if (life.streaks.get('readinessProbe')?.hasPassed === false) {
-            report('ready-after-probes', `${containerID} is ready before its successThreshold`);
+            report('ready-after-probes',
+              `${containerID} became ready before its readiness probe reached successThreshold`);
           }
         }
       }
@@ -147,7 +149,8 @@ export function auditContainerLives(context: AuditContext): Audit {
         return;
       }
       report('backs-off',
-        `${fact.id} is restart ${restarts} in a row, and waited ${Math.round(waitedMs)} ms, not ${dueMs}`);
+        `${fact.id} is restart ${restarts} in a row and waited ${Math.round(waitedMs)} ms; expected a back-off of `
+        + `${dueMs} ms`);
     },
     probed(node, request, result) {
       const life = lives.get(request.container), [, container] = life === undefined ? [] : specOf(node, life.fact);
@@ -162,7 +165,7 @@ export function auditContainerLives(context: AuditContext): Audit {
       if (result !== null) return record(streak, kind, probe, result, nowMs());
       const isJudged = kind.endsWith('Probe') && life.endedMs === null && !node.suffered(stalls, life.startedMs);
       const wrong = isJudged ? mistimedProbe(node, life, container, kind, streak) : null;
-      if (wrong !== null) report('probes-as-told', `${node.name} runs the ${kind} of ${life.fact.id} ${wrong}`);
+      if (wrong !== null) report('probes-as-told', `${node.name} ran the ${kind} of ${life.fact.id} ${wrong}`);
       streak.lastMs = nowMs();
     },
     runtimeCall(node, call) {
@@ -171,7 +174,7 @@ export function auditContainerLives(context: AuditContext): Audit {
       life.isStopping = true;
       const [pod, container] = specOf(node, life.fact),
         wrong = pod && container && unjustifiedStop(node, life, pod, container);
-      if (wrong) report('stopped-for-cause', `${node.name} stops ${life.fact.id} of ${nameOf(pod)}, but ${wrong}`);
+      if (wrong) report('stopped-for-cause', `${node.name} stopped ${life.fact.id} of ${nameOf(pod)}, but ${wrong}`);
     },
     drift(node, view) {
       // The status reaches the log only with a quorum.
@@ -184,7 +187,7 @@ export function auditContainerLives(context: AuditContext): Audit {
           name === fact.name)?.readinessProbe ?? {};
         const isReady = pod?.status?.containerStatuses?.some(({ name, ready }) => name === fact.name && ready);
         return isReady && (streak?.failures ?? 0) >= failureThreshold
-          ? `${fact.id} fails its readiness probe, but is ready` : null;
+          ? `${fact.id} is still reported ready, although its readiness probe has reached failureThreshold` : null;
       }));
     },
   };

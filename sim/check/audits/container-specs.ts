@@ -19,13 +19,14 @@ export function auditContainerSpecs({ report, nodes }: AuditContext): Audit {
         const { memoryLimitBytes: limit } = call.resources, used = node.host.usageOf(call.id)?.memoryBytes ?? 0;
         const before = node.host.inspect().containers.find(({ id }) => id === call.id)?.resources?.memoryLimitBytes;
         if (limit > 0 && limit < used && limit < (before || Infinity)) {
-          report('resizes-as-told', `${node.name} limits ${call.id} to ${limit} bytes, and it uses ${used}`);
+          report('resizes-as-told',
+            `${node.name} lowered the memory limit of ${call.id} to ${limit} bytes, below the ${used} that it uses`);
         }
       }
       if (call.call === 'pull' && view !== null) {
         const users = view.list<Pod>(resources.pods).flatMap(allContainers).filter(({ image }) => image === call.image);
         const isForbidden = users.length > 0 && users.every(({ imagePullPolicy }) => imagePullPolicy === 'Never');
-        if (isForbidden) report(oracle, `${node.name} pulls ${call.image}, whose policy is Never`);
+        if (isForbidden) report(oracle, `${node.name} pulled ${call.image}, although its pull policy is Never`);
       }
       if (call.call !== 'create-container') return;
       const pod = podOf(view, call.container.pod),

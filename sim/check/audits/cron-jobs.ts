@@ -18,7 +18,7 @@ export function auditCronJobs(): Audit {
         const job = edit.before ?? edit.object, owner = ownerOf(job);
         if (owner?.kind !== 'CronJob' || !(edit.type === 'ADDED' || deletes(edit))) continue;
         commit.justify(oracle,
-          `CronJob ${owner.name} ${edit.type === 'ADDED' ? 'creates' : 'deletes'} ${nameOf(job)}`, (view) => {
+          `CronJob ${owner.name} ${edit.type === 'ADDED' ? 'created' : 'deleted'} ${nameOf(job)}`, (view) => {
           const cron = view.get<CronJob>(resources.cronJobs, job.metadata.namespace, owner.name);
           if (cron?.metadata.uid !== owner.uid || isLeaving(view, cron)) {
             return edit.type === 'ADDED' ? 'it is being deleted' : null;
@@ -30,7 +30,7 @@ export function auditCronJobs(): Audit {
     unsettled: (view) => firstFinding(oracle, view.list<CronJob>(resources.cronJobs), (cron) => {
       if (isLeaving(view, cron)) return null;
       const over = endings.find((ending) => ended(view, cron, ending).length > limitOf(cron, ending));
-      if (over !== undefined) return `CronJob ${nameOf(cron)} keeps too many Jobs that are ${over}`;
+      if (over !== undefined) return `CronJob ${nameOf(cron)} keeps more ${over} Jobs than its history limit allows`;
       const active = jobsOf(view, cron).filter((job) => !endings.some((type) => conditionOf(job, type)));
       return mismatch(`CronJob ${nameOf(cron)}`, { 'active Jobs': [cron.status?.active?.length ?? 0, active.length] });
     }),
@@ -48,13 +48,17 @@ function creation({ spec, status, metadata }: CronJob, job: Job): string | null 
   const dueMs = timeOf(job.metadata.annotations?.['batch.kubernetes.io/cronjob-scheduled-timestamp']);
   const lateMs = timeOf(job.metadata.creationTimestamp) - dueMs;
   if (spec.suspend === true) return 'it is suspended';
-  if (!(lateMs >= 0)) return `it is due in ${-lateMs} ms`;
-  if (lateMs > (spec.startingDeadlineSeconds ?? Infinity) * 1_000) return `it is ${lateMs} ms late`;
-  if (dueMs <= timeOf(status?.lastScheduleTime ?? metadata.creationTimestamp)) return 'that time has had its Job';
+  if (!(lateMs >= 0)) return `it is not due for another ${-lateMs} ms`;
+  if (lateMs > (spec.startingDeadlineSeconds ?? Infinity) * 1_000) {
+    return `it is ${lateMs} ms late, beyond startingDeadlineSeconds`;
+  }
+  if (dueMs <= timeOf(status?.lastScheduleTime ?? metadata.creationTimestamp)) {
+    return 'a Job was already started for that time';
+  }
   if (!isDue(spec, dueMs)) {
     return `"${spec.schedule}" in ${spec.timeZone} does not match ${new Date(dueMs).toISOString()}`;
   }
-  return lateMs >= 60_000 && isDue(spec, dueMs + 60_000) ? 'a later time is due' : null;
+  return lateMs >= 60_000 && isDue(spec, dueMs + 60_000) ? 'a later time is due, and only the latest may run' : null;
 }
 
 function deletion(view: View, cron: CronJob, job: Job): string | null {

@@ -69,11 +69,11 @@ function creation(view: View, set: DaemonSet, pod: Pod, wallMs: number): string 
   }
   const [old] = here, { surge } = limitsOf(set, byNode.size);
   if (old === undefined) return null;
-  if (surge === 0 || here.length > 1 || isLatest(view, set, old)) return `the node has ${nameOf(old)}`;
+  if (surge === 0 || here.length > 1 || isLatest(view, set, old)) return `the node already has pod ${nameOf(old)}`;
   if (!isAvailable(old, set.spec.minReadySeconds, wallMs - 1_000)) return null;
   const surging = [...byNode.values()].filter((pods) => pods.filter((each) => isActive(each)).length > 1
     && pods.every((each) => isLatest(view, set, each) !== isAvailable(each, set.spec.minReadySeconds, wallMs))).length;
-  return surging < surge ? null : `${surging} nodes are surging, with maxSurge ${surge}`;
+  return surging < surge ? null : `${surging} nodes already have an extra pod, and maxSurge is ${surge}`;
 }
 
 function deletion(view: View, set: DaemonSet, pod: Pod, wallMs: number): string | null {
@@ -90,7 +90,8 @@ function deletion(view: View, set: DaemonSet, pod: Pod, wallMs: number): string 
   if (unavailable === 0) return 'its strategy is OnDelete';
   if (!isAvailable(pod, set.spec.minReadySeconds, wallMs - 1_000)) return null;
   const down = [...byNode.values()].filter((pods) => !pods.some(isUp)).length;
-  return down < unavailable ? null : `${down} nodes have no available pod, with maxUnavailable ${unavailable}`;
+  return down < unavailable ? null
+    : `${down} nodes already have no available pod, and maxUnavailable is ${unavailable}`;
 }
 
 function wrongStatus(view: View, set: DaemonSet): string | null {

@@ -48,17 +48,19 @@ export function wrongAnswer(
     : recordsOf(view, namespace);
   const named = all.filter(({ name }) => name === question.name);
   const [alias] = named.filter(({ type }) => type === 'CNAME');
-  if (alias !== undefined) return answer.records[0]?.data === alias.data ? null : `no alias to ${alias.data}`;
+  if (alias !== undefined) {
+    return answer.records[0]?.data === alias.data ? null : `no CNAME; expected one to ${alias.data}`;
+  }
   if (named.length === 0) {
     return answer.code === 'NXDOMAIN' || answer.forward !== undefined ? null
-      : `${answer.code}, though there is no such name`;
+      : `${answer.code}; expected NXDOMAIN, since there is no such name`;
   }
   const expected = named.filter(({ type }) => type === question.type);
   const given = sorted(answer.records.map(({ data }) =>
     (typeof data === 'string' ? data : `${data.target}:${data.port}`)));
   const stray = given.find((data) => !expected.some((each) => each.data === data));
   const missing = expected.find((each) => (each.node ?? node) === node && !given.includes(each.data));
-  if (stray !== undefined || missing !== undefined) return stray ?? `a list without ${missing?.data}`;
+  if (stray !== undefined || missing !== undefined) return stray ?? `a list that lacks ${missing?.data}`;
   return answer.code === 'NOERROR' && (given.length > 0 || expected.length === 0) ? null
-    : `${answer.code} and ${given.length} records`;
+    : `${answer.code} and ${given.length} records; expected NOERROR and ${expected.length}`;
 }

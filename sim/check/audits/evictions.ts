@@ -26,7 +26,7 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
             continue;
           }
           if (!plan.faults.some((fault) => fault.kind === 'pressure' && fault.short === short) && short !== 'disk') {
-            report(oracle, `node ${nameOf(node)} reports ${type} without a shortage`);
+            report(oracle, `node ${nameOf(node)} reports ${type}, although it was never short of that resource`);
           }
         }
       }
@@ -38,12 +38,12 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
       const user = node.view()?.list<Pod>(resources.pods).find((pod) =>
         pod.spec.nodeName === node.name && !isOver(pod)
           && allContainers(pod).some((each) => image.names.includes(each.image)));
-      const why = user !== undefined ? `${nameOf(user)} names it`
+      const why = user !== undefined ? `pod ${nameOf(user)} uses it`
         : !wasShort(node, 'images', nowMs() - 120_000) && !wasShort(node, 'disk', nowMs() - 120_000)
           ? 'its disk has room'
           : hasTrueClocks && worldEpochMs + nowMs() - image.usedAtMs < 120_000 * (1 - drift)
-          ? 'it was used within 2 minutes' : null;
-      if (why !== null) report(oracle, `${node.name} removes image ${image.names[0]}, but ${why}`);
+          ? 'it was used in the last 2 minutes' : null;
+      if (why !== null) report(oracle, `${node.name} removed image ${image.names[0]}, but ${why}`);
     },
     drift(node, view) {
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;
@@ -56,12 +56,12 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
         const isTainted = own?.spec?.taints?.some(({ key }) =>
           key.endsWith(`/${short.replace('pids', 'pid')}-pressure`));
         return isDue && own !== null && !(conditionOf(own, type)?.status === 'True' && isTainted)
-          ? `it was short of ${short}, but has no ${type} and taint` : null;
+          ? `the node was short of ${short}; expected the condition ${type} and its taint` : null;
       });
       const pods = view.list<Pod>(resources.pods)
         .filter((pod) => pod.spec.nodeName === node.name && isActive(pod) && !isCritical(pod));
       return lasting(45_000, unreported ?? firstFinding(oracle, pods, (pod) =>
-        (isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit` : null)));
+        (isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit, but has not been evicted` : null)));
     },
   };
 }
@@ -84,7 +84,7 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
     .filter((short) => wasShort(node, short, node.suffered(['runtime', 'runtime-down'], 0) ? 0 : sinceMs));
   const hasLimit = pod.spec.containers.some(({ resources: own }) => own?.limits?.['ephemeral-storage'] !== undefined);
   if (!isCritical(pod) && hasLimit && (isOverLimit(node, pod) || allContainers(pod).length > 1)) return null;
-  if (shortages.length === 0) return 'nothing calls for that';
+  if (shortages.length === 0) return 'the node was short of nothing, and the pod is within its limits';
   if (isCritical(pod)) return 'the pod is critical';
   if (shortages.join() !== 'memory' || node.suffered(['runtime', 'runtime-down'], sinceMs)) return null;
   // The order is judged only between pods of one container that have been running for a while.
@@ -103,7 +103,7 @@ export function wrongEviction({ nowMs }: AuditContext, node: SimNode, pod: Pod):
     const other = podOf(node.view(), identity),
       rank = other !== null && isActive(other) && !isCritical(other) ? rankOf(other) : null;
     const lead = rank?.map((value, at) => value - (own?.[at] ?? 0)).find((difference) => difference !== 0) ?? 0;
-    if (lead < 0) return `${identity.name} should be evicted first`;
+    if (lead < 0) return `${identity.name} should have been evicted first`;
   }
   return null;
 }

@@ -25,7 +25,7 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
     if (batches.length < 5 || first?.term !== commit.term || commit.appendedMs - first.atMs > 9_000 * (1 - drift)) {
       return;
     }
-    report(oracle, 'pods are evicted from five nodes within 10 s');
+    report(oracle, 'pods were evicted from five nodes within 10 s; expected the eviction interval to spread that out');
   }
 
   return {
@@ -35,10 +35,10 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
         const { object: pod, before } = edit, reason = conditionOf(pod, 'DisruptionTarget')?.reason;
         if (!deletes(edit) || before === null || conditionOf(before, 'DisruptionTarget')?.status === 'True') continue;
         if (reason === 'EvictionByEvictionAPI') {
-          commit.justify(oracle, `${nameOf(pod)} is rebalanced`, (view) => rebalancing(view, before));
+          commit.justify(oracle, `${nameOf(pod)} was evicted for rebalancing`, (view) => rebalancing(view, before));
         }
         if (reason !== 'DeletionByTaintManager') continue;
-        commit.justify(oracle, `${nameOf(pod)} is evicted`, (view) => eviction(view, before, commit.wallMs));
+        commit.justify(oracle, `${nameOf(pod)} was evicted`, (view) => eviction(view, before, commit.wallMs));
         if (hasDefaultTolerations(before)) judgeRate(commit, pod);
       }
     },
@@ -47,11 +47,12 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
       const effects = (node.spec?.taints ?? []).filter(({ key }) => key === outageTaints[1])
         .map(({ effect }) => effect);
       if (effects.toSorted().join() !== 'NoExecute,NoSchedule') {
-        return `node ${nameOf(node)} is silent, but not tainted`;
+        return `node ${nameOf(node)} is unreachable, but lacks the NoSchedule or NoExecute taint`;
       }
       const ready = view.list<Pod>(resources.pods)
         .find((pod) => pod.spec.nodeName === nameOf(node) && isReady(pod) && !isOver(pod));
-      return ready === undefined ? null : `${nameOf(ready)} is ready on the silent node ${nameOf(node)}`;
+      return ready === undefined ? null
+        : `${nameOf(ready)} is still reported ready on the unreachable node ${nameOf(node)}`;
     }),
   };
 }
@@ -79,10 +80,10 @@ function eviction(view: View, pod: Pod, wallMs: number): string | null {
   const taints = node?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? [];
   if (node === undefined || taints.length === 0) return 'its node has no NoExecute taint';
   if (taints.some(({ key }) => !outageTaints.includes(key))) return null;
-  if (ownerOf(pod)?.kind === 'DaemonSet') return 'it is a daemon';
+  if (ownerOf(pod)?.kind === 'DaemonSet') return `a DaemonSet's pod stays through an outage`;
   const down = nodes.filter((each) => !isReady(each)).length;
   if (down === nodes.length || (down >= 3 && down >= nodes.length * 0.55)) {
-    return `${down} of ${nodes.length} nodes are down`;
+    return `${down} of ${nodes.length} nodes are down, which should stop evictions`;
   }
   if (!hasDefaultTolerations(pod)) return null;
   const isRestarting = node.metadata.annotations?.['shoal.dev/restarting'] !== undefined;
@@ -90,7 +91,7 @@ function eviction(view: View, pod: Pod, wallMs: number): string | null {
     : 300, isRestarting ? setting(view, 'restartGraceSeconds', 120) : 0);
   const taintedMs = wallMs - Math.min(...taints.map(({ timeAdded }) => timeOf(timeAdded)));
   return taintedMs >= seconds * 1_000 ? null
-    : `it may stay ${seconds} s, and its node was tainted ${Math.round(taintedMs)} ms ago`;
+    : `it tolerates the taint for ${seconds} s, and its node was tainted only ${Math.round(taintedMs)} ms ago`;
 }
 
 function rebalancing(view: View, pod: Pod): string | null {
@@ -98,7 +99,7 @@ function rebalancing(view: View, pod: Pod): string | null {
   if (setting(view, 'rebalanceIntervalSeconds', 0) === 0) return 'rebalancing is off';
   const set = view.get<ReplicaSet>(resources.replicaSets, namespace, ownerOf(pod)?.name);
   if (set === null || !isReplaceable(pod) || annotations?.['shoal.dev/rebalance'] === 'false') {
-    return 'it must not move';
+    return 'this pod may not be moved';
   }
   const pods = podsOwnedBy(view, set).filter((each) => !isOver(each));
   if (pods.length !== set.spec.replicas || pods.some(isDeleting) || !pods.every(isWell)) {
@@ -108,5 +109,5 @@ function rebalancing(view: View, pod: Pod): string | null {
   const hasTarget = view.list<Node>(resources.nodes).some((node) => isReady(node)
     && countOn(nameOf(node)) <= countOn(pod.spec.nodeName) - 2
     && timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) > timeOf(creationTimestamp));
-  return hasTarget ? null : 'no node that returned has two replicas fewer';
+  return hasTarget ? null : 'no node that has returned has at least two replicas fewer';
 }

@@ -26,7 +26,8 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
     const ageMs = nowMs() - (renewals.get(container.pod.uid)?.appendedMs ?? -Infinity);
     if (ageMs <= leaseMs / (1 - drift) + killMs) return;
     report(oracle,
-      `${container.id} of ${container.pod.name} runs ${Math.round(ageMs)} ms into a lease of ${leaseMs} ms`);
+      `${container.id} of ${container.pod.name} was still running ${Math.round(ageMs)} ms after its last renewal; its `
+      + `lease lasts ${leaseMs} ms`);
   }
 
   return {
@@ -38,7 +39,9 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
         // A renewal that arrives after the failover extends nothing.
         if (pod?.metadata.uid !== uid || isOver(pod)) continue;
         renewals.set(uid, { appendedMs: commit.appendedMs, committedMs: nowMs() });
-        if (isTiedToNode(commit.view, pod)) report(oracle, `${nameOf(pod)} has a local volume, but takes a lease`);
+        if (isTiedToNode(commit.view, pod)) {
+          report(oracle, `${nameOf(pod)} took a fencing lease, although its local volume leaves it nowhere to go`);
+        }
       }
       for (const { object: pod, before } of commit.of<Pod>(resources.pods)) {
         if (pod.status?.reason !== 'FencedFailover' || before?.status?.reason === 'FencedFailover') continue;
@@ -46,9 +49,10 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
         const dueMs = (leaseMsOf(pod) * 4 / 3 + 2_000) / (1 + drift) - 1;
         if (waitedMs < dueMs) {
           report(oracle,
-            `${nameOf(pod)} fails over ${Math.round(waitedMs)} ms after its last renewal, not ${Math.round(dueMs)}`);
+            `${nameOf(pod)} failed over ${Math.round(waitedMs)} ms after its last renewal; expected at least `
+            + `${Math.round(dueMs)} ms`);
         }
-        commit.justify(oracle, `${nameOf(pod)} fails over`, (view) => {
+        commit.justify(oracle, `${nameOf(pod)} failed over`, (view) => {
           const node = view.get<Node>(resources.nodes, '', pod.spec.nodeName);
           return node !== null && isReady(node) ? 'its node is ready' : null;
         });
@@ -65,7 +69,8 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
     unsettled: (view) => firstFinding(oracle, view.list(resources.leases, 'kube-node-lease'), (lease) => {
       const isUsed = view.list<Pod>(resources.pods)
         .some((pod) => nameOf(lease) === `fence-${pod.metadata.uid}` && !isOver(pod));
-      return isUsed || !nameOf(lease).startsWith('fence-') ? null : `Lease ${nameOf(lease)} has outlived its pod`;
+      return isUsed || !nameOf(lease).startsWith('fence-') ? null
+        : `Lease ${nameOf(lease)} still exists, although its pod has ended`;
     }),
   };
 }

@@ -24,22 +24,24 @@ export function auditIdentities({ plan, report, hasTrueClocks, nowMs }: AuditCon
     committed(commit) {
       for (const { type, object: request, before } of commit.of<CertificateSigningRequest>(resources.signingRequests)) {
         if (type === 'DELETED' && commit.byLeader && hasTrueClocks && nowMs() < 3_600_000) {
-          report(oracle, `signing request ${nameOf(request)} is removed within an hour`);
+          report(oracle, `signing request ${nameOf(request)} was removed; expected it to be kept for an hour`);
         }
         if (!request.status?.certificate || before?.status?.certificate) continue;
         const certificate = new X509Certificate(Buffer.from(request.status.certificate, 'base64'));
         const { expirationSeconds = Infinity, usages = [] } = request.spec ?? {};
         const why = !conditionOf(request, 'Approved') ? 'it is not approved'
-          : usages.includes('server auth') ? 'a client may not serve'
+          : usages.includes('server auth') ? 'a client certificate may not have the usage server auth'
           : certificate.ca ? 'the certificate is a CA'
-          : Date.parse(certificate.validTo) > commit.wallMs + expirationSeconds * 1_000 ? 'it lasts too long' : null;
-        if (why !== null) report(oracle, `signing request ${nameOf(request)} is signed, but ${why}`);
+          : Date.parse(certificate.validTo) > commit.wallMs + expirationSeconds * 1_000
+            ? 'the certificate is valid for longer than was requested' : null;
+        if (why !== null) report(oracle, `signing request ${nameOf(request)} was signed, but ${why}`);
       }
       for (const { type, object } of commit.of<Definition>(definitions)) {
         const [left] = type === 'DELETED'
           ? commit.view.list(resourceName(`${object.spec.group}/${object.spec.names.plural}`)) : [];
         if (left !== undefined) {
-          report('clean-up-first', `definition ${nameOf(object)} is removed before ${nameOf(left)}`);
+          report('clean-up-first',
+            `definition ${nameOf(object)} was removed while its object ${nameOf(left)} still existed`);
         }
       }
     },
@@ -59,12 +61,12 @@ const authorityIn = (view: View, namespace: string | undefined): string | undefi
 
 /** Of the definitions that want a kind, exactly one has it. */
 function undecided(view: View, definition: Definition): string | null {
-  if (isDeleting(definition)) return `definition ${nameOf(definition)} is being deleted`;
+  if (isDeleting(definition)) return `definition ${nameOf(definition)} is still being deleted`;
   const { group, names: { kind } } = definition.spec;
   const holders = view.list<Definition>(definitions)
     .filter(({ spec, status }) => spec.group === group && status?.acceptedNames?.kind === kind);
   return mismatch(`definition ${nameOf(definition)}`, {
-    [`holders of ${kind}`]: [holders.length, 1],
+    [`the number of definitions that hold the kind ${kind}`]: [holders.length, 1],
     Established: [conditionOf(definition, 'Established')?.status, holders.includes(definition) ? 'True' : 'False'],
   });
 }

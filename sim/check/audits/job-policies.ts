@@ -24,20 +24,22 @@ export function auditJobPolicies({ report }: AuditContext): Audit {
       conditionOf(job, type) && !conditionOf(before, type));
     const reason = ending === undefined ? '' : conditionOf(job, ending)?.reason ?? '';
     if (reason !== '') {
-      commit.justify(oracle, `Job ${nameOf(job)} ends with ${reason}`, (view) =>
+      commit.justify(oracle, `Job ${nameOf(job)} ended with the reason ${reason}`, (view) =>
         (isReason(reason, job, podsOwnedBy(view, job), casualtiesOf(job), commit.wallMs) ? null
-          : 'that is not the case'));
+          : 'its pods and limits do not support that reason'));
     }
     const early = indexesIn(job.status?.failedIndexes).find((index) => !mayFailIndex(job, casualtiesOf(job), index));
-    if (early !== undefined) report(oracle, `Job ${nameOf(job)} gives up index ${early}, which has retries left`);
+    if (early !== undefined) {
+      report(oracle, `Job ${nameOf(job)} marked index ${early} as failed, although it has retries left`);
+    }
     const counted = casualtiesOf(job).filter((pod) => actionOn(job, pod) !== 'Ignore').length;
     if ((job.status?.failed ?? 0) > counted) {
-      report(oracle, `Job ${nameOf(job)} counts a failure that its policy ignores`);
+      report(oracle, `Job ${nameOf(job)} counted a failure that its pod failure policy ignores`);
     }
     const running = podsOwnedBy(commit.view, job).find(isActive);
     const hasEnded = ['Complete', 'Failed'].some((type) => conditionOf(job, type) && !conditionOf(before, type));
     if (hasEnded && running !== undefined) {
-      report(oracle, `Job ${nameOf(job)} is over while ${nameOf(running)} may run`);
+      report(oracle, `Job ${nameOf(job)} was marked finished while its pod ${nameOf(running)} may still run`);
     }
   }
 
@@ -133,13 +135,15 @@ function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null
   const counted = failed.filter((each) => actionOn(job, each) !== 'Ignore');
   const succeeded = pods.filter((each) => each.status?.phase === 'Succeeded' && isTracked(each));
   if (spec.suspend === true) return 'it is suspended';
-  if (counted.length > (spec.backoffLimit ?? 6)) return `${counted.length} pods have failed`;
+  if (counted.length > (spec.backoffLimit ?? 6)) {
+    return `${counted.length} pods have failed, which is beyond its backoffLimit`;
+  }
   if (failed.some((each) => actionOn(job, each) === 'FailJob')) return 'a failure matches a FailJob rule';
   if (wallMs - 1_000 > timeOf(status.startTime) + (spec.activeDeadlineSeconds ?? Infinity) * 1_000) {
     return 'its deadline has passed';
   }
   if (spec.completions === undefined && (status.succeeded ?? 0) + succeeded.length > 0) {
-    return 'its work queue is empty';
+    return 'a Job without completions starts no pod once one has succeeded';
   }
   if (spec.completionMode !== 'Indexed') return tooSoon(failed, pods, wallMs);
   const completed = [...indexesIn(status.completedIndexes), ...succeeded.map(indexOf)];
@@ -147,8 +151,10 @@ function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null
   if (indexesIn(status.failedIndexes).length > (spec.maxFailedIndexes ?? Infinity)) {
     return 'too many indexes have failed';
   }
-  if (!(index < (spec.completions ?? 0)) || completed.includes(index)) return `index ${index} needs no pod`;
-  if (pods.some((each) => isActive(each) && indexOf(each) === index)) return `index ${index} has a pod`;
+  if (!(index < (spec.completions ?? 0)) || completed.includes(index)) {
+    return `index ${index} is complete or out of range`;
+  }
+  if (pods.some((each) => isActive(each) && indexOf(each) === index)) return `index ${index} already has a pod`;
   if (spec.backoffLimitPerIndex === undefined) return tooSoon(failed, pods, wallMs);
   // A pod that is deleted by a change of the Job takes its index's count with it.
   if (job.metadata.generation !== 1) return null;
@@ -156,7 +162,8 @@ function creation(view: View, job: Job, pod: Pod, wallMs: number): string | null
   if (own.length > spec.backoffLimitPerIndex || own.some((each) => actionOn(job, each) === 'FailIndex')) {
     return `index ${index} has failed`;
   }
-  return earlierFailuresOf(pod) < own.length ? `the pod is told of too few failures of index ${index}` : null;
+  return earlierFailuresOf(pod) < own.length
+    ? `the pod's annotation counts too few earlier failures of index ${index}` : null;
 }
 
 /** Until a pod succeeds, a replacement waits 10 s after a failure, and twice as long after each further one. */
@@ -167,5 +174,6 @@ function tooSoon(failed: readonly Pod[], pods: readonly Pod[], wallMs: number): 
     return times.length > 0 && times.every((ms) => ms <= wallMs) ? [Math.max(...times)] : [];
   });
   const waitedMs = wallMs - Math.max(...ends), dueMs = Math.min(600_000, 10_000 * 2 ** (ends.length - 1));
-  return ends.length === 0 || waitedMs >= dueMs ? null : `failure ${ends.length} was only ${waitedMs} ms ago`;
+  return ends.length === 0 || waitedMs >= dueMs ? null
+    : `failure ${ends.length} was only ${waitedMs} ms ago; expected a back-off of ${dueMs} ms`;
 }

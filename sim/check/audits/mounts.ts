@@ -61,7 +61,7 @@ export function auditMounts({ report, nowMs, nodes, plan }: AuditContext): Audit
     unsettled: (view) => firstFinding(oracle, nodes().filter(({ lost }) => !lost), (node) => {
       const pods = view.list<Pod>(resources.pods).filter((pod) => pod.spec.nodeName === node.name && !isOver(pod));
       const left = node.storage.pods().find((uid) => !pods.some(({ metadata }) => metadata.uid === uid));
-      if (left !== undefined) return `${node.name} keeps the files of pod ${left}, which has ended`;
+      if (left !== undefined) return `${node.name} still has the files of pod ${left}, which has ended`;
       return pods.filter((pod) => pod.status?.phase === 'Running' && !isLeaving(view, pod))
         .map((pod) => staleFiles(view, pod)).find((wrong) => wrong !== null) ?? null;
     }),

@@ -40,7 +40,7 @@ export function auditNetworkPolicies(): Audit {
       const pods = view.list<Pod>(resources.pods)
         .filter((pod) => pod.spec.nodeName === node.name && hasOwnAddress(pod));
       const finding = firstFinding(oracle, [plan], (own) =>
-        (own === null ? 'it has no network plan' : wrongNodes(view, own)))
+        (own === null ? 'the node has no network plan' : wrongNodes(view, own)))
         ?? firstFinding(oracle, pods, (pod) => wrongPod(view, pod, plan));
       if (finding === null) passed.set(node.name, inputs);
       return lasting(2_500, finding);
@@ -57,13 +57,13 @@ function wrongNodes(view: View, plan: NetworkPlan): string | null {
       metadata.name, status?.addresses?.find(({ type }) => type === 'InternalIP')?.address,
       spec?.podCIDR === undefined ? null : addressOf(spec.podCIDR.split('/')[0] ?? ''),
     ]);
-  return mismatch('its network plan',
+  return mismatch(`the node's network plan`,
     { nodes: [plan.nodes.map(({ name, address, subnet }) => [name, address, subnet?.base]), wanted] });
 }
 
 function wrongPod(view: View, pod: Pod, plan: NetworkPlan | null): string | null {
   const planned = plan?.pods.find(({ uid }) => uid === pod.metadata.uid);
-  if (planned === undefined) return `its network plan lacks ${nameOf(pod)}`;
+  if (planned === undefined) return `the node's network plan lacks pod ${nameOf(pod)}`;
   const hostPorts = pod.spec.containers.flatMap(({ ports = [] }) => ports).filter(({ hostPort }) => hostPort);
   const describe = ({ hostPort, containerPort, protocol }: (typeof hostPorts)[number]): string =>
     `${hostPort}:${containerPort}/${protocol}`;
@@ -84,7 +84,8 @@ function wrongRules(view: View, pod: Pod, type: PolicyType, rules: readonly Allo
       const connection = { ip, others: (byAddress.get(ip) ?? []).filter(hasOwnAddress), port, protocol };
       const isAllowed = policies.some((policy) => allows(view, policy, type, pod, connection));
       if (isAllowed === rules.some((rule) => passes(rule, connection))) continue;
-      return `${type} of ${nameOf(pod)} with ${ip} on ${port}/${protocol} is ${isAllowed ? 'blocked' : 'let through'}`;
+      return `${type} of ${nameOf(pod)} with ${ip} on ${port}/${protocol} is ${isAllowed ? 'blocked' : 'let through'}, `
+        + `but its policies ${isAllowed ? 'allow' : 'deny'} it`;
     }
   }
   return null;

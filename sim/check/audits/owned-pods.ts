@@ -31,7 +31,7 @@ export function judgePods<Owner extends KubeObject>(commit: Commit, rules: PodRu
       return owner?.metadata.uid === reference.uid && !isLeaving(view, owner) ? owner : null;
     };
     if (edit.type === 'ADDED') {
-      commit.justify(oracle, `${kind} ${reference.name} creates ${nameOf(pod)}`, (view) => {
+      commit.justify(oracle, `${kind} ${reference.name} created ${nameOf(pod)}`, (view) => {
         const owner = ownerIn(view);
         return owner === null ? 'it is being deleted' : creation(view, owner, pod, commit.wallMs);
       });
@@ -40,7 +40,7 @@ export function judgePods<Owner extends KubeObject>(commit: Commit, rules: PodRu
     if (deletion === undefined || !deletes(edit) || conditionOf(edit.object, 'DisruptionTarget') !== undefined) {
       continue;
     }
-    commit.justify(oracle, `${kind} ${reference.name} deletes ${nameOf(pod)}`, (view) => {
+    commit.justify(oracle, `${kind} ${reference.name} deleted ${nameOf(pod)}`, (view) => {
       const owner = ownerIn(view), { nodeName } = pod.spec;
       if (owner === null || (nodeName !== undefined && view.get(resources.nodes, '', nodeName) === null)) return null;
       return deletion(view, owner, pod, commit.wallMs);

@@ -25,7 +25,7 @@ export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
         const route = node.routes()
           .find(({ backends }) => [name, node.name].every((home) => backends.some((each) => each.node === home)));
         return route === undefined || known === null || !isReady(known) ? null
-          : `it still routes ${route.name} to ${name} (run ${run}), which its pods can't reach`;
+          : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
       }));
     },
   };

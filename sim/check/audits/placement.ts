@@ -41,15 +41,16 @@ export function auditPlacement({ report, plan }: AuditContext): Audit {
       .filter(({ spec }) => spec.nodeName === nameOf(node)).length < roomyPods);
     if (chosen === undefined) {
       if (feasible[0] !== undefined) {
-        report('feasible-is-bound', `${nameOf(pod)} is called unschedulable, but fits on ${nameOf(feasible[0])}`);
+        report('feasible-is-bound', `${nameOf(pod)} was marked unschedulable, but it fits on ${nameOf(feasible[0])}`);
       }
       return;
     }
     const why = objection(cluster, pod, chosen);
-    if (why !== null) return report(oracle, `${nameOf(pod)} is bound to ${nameOf(chosen)}, which ${why}`);
+    if (why !== null) return report(oracle, `${nameOf(pod)} was bound to ${nameOf(chosen)}, which ${why}`);
     const better = plan.setup?.scheduler === undefined ? clearlyBetter(cluster, pod, chosen, feasible) : undefined;
     if (better !== undefined) {
-      report('preferences-count', `${nameOf(pod)} is bound to ${nameOf(chosen)}, but prefers ${nameOf(better)}`);
+      report('preferences-count',
+        `${nameOf(pod)} was bound to ${nameOf(chosen)}, although it fits on ${nameOf(better)} and prefers it`);
     }
   }
 
@@ -126,7 +127,7 @@ function unfit(cluster: Cluster, pod: Pod, node: Node): string | null {
     (owner.spec.affinity?.podAntiAffinity?.[required] ?? [])
     .some((term) => matches(cluster, term, owner, target) && isNear(cluster, term.topologyKey, node, other));
   const rival = placed.find((other) => repels(pod, other, other) || repels(other, pod, other));
-  if (rival !== undefined) return `is too close to ${nameOf(rival)}`;
+  if (rival !== undefined) return `breaks the anti-affinity with ${nameOf(rival)}`;
   for (const term of affinity?.podAffinity?.[required] ?? []) {
     const partners = placed.filter((other) =>
       matches(cluster, term, pod, other) && labelOf(nodeOf(cluster, other), term.topologyKey) !== undefined);
@@ -134,7 +135,7 @@ function unfit(cluster: Cluster, pod: Pod, node: Node): string | null {
     const isFirst = partners.length === 0 && matches(cluster, term, pod, pod)
       && labelOf(node, term.topologyKey) !== undefined;
     if (!isFirst && !partners.some((other) => isNear(cluster, term.topologyKey, node, other))) {
-      return 'is near no pod of its affinity';
+      return 'has no pod nearby that the pod affinity requires';
     }
   }
   const hard = topologySpreadConstraints.filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule');
@@ -143,7 +144,7 @@ function unfit(cluster: Cluster, pod: Pod, node: Node): string | null {
     if (domain === undefined) return `lacks the label ${constraint.topologyKey}`;
     const fewest = counts.size < (constraint.minDomains ?? 1) ? 0 : Math.min(...counts.values());
     const skew = (counts.get(domain) ?? 0) + Number(selects(constraint.labelSelector, pod)) - fewest;
-    if (skew > constraint.maxSkew) return `gives a skew of ${skew}`;
+    if (skew > constraint.maxSkew) return `gives a skew of ${skew}, above the maxSkew of ${constraint.maxSkew}`;
   }
   return null;
 }

@@ -13,6 +13,6 @@ export function auditScratchObjects(): Audit {
     unsettled: (view) =>
       firstFinding('converges', [...view.list(resources.namespaces), ...view.list(resources.nodes)], (object) =>
       (object.metadata.labels?.[lifetimeLabel] === 'scratch' && !isDeleting(object)
-        ? `${object.kind} ${nameOf(object)} is not deleted yet` : null)),
+        ? `${object.kind} ${nameOf(object)} should have been deleted by now` : null)),
   };
 }

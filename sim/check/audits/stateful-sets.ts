@@ -57,16 +57,18 @@ function firstDown(view: View, set: StatefulSet, ordinals: readonly number[], wa
 
 function creation(view: View, set: StatefulSet, pod: Pod, wallMs: number): string | null {
   const { namespace, labels = {} } = pod.metadata, ordinal = ordinalOf(pod);
-  if (!ordinalsOf(set).includes(ordinal)) return 'it does not want that ordinal';
+  if (!ordinalsOf(set).includes(ordinal)) return 'that ordinal is outside its replicas';
   const down = firstDown(view, set, ordinalsOf(set).filter((each) => each < ordinal), wallMs);
-  if (set.spec.podManagementPolicy !== 'Parallel' && down !== undefined) return `ordinal ${down} is not available`;
+  if (set.spec.podManagementPolicy !== 'Parallel' && down !== undefined) {
+    return `the lower ordinal ${down} is not available`;
+  }
   for (const name of claimNames(set, pod)) {
     const claim = view.get(storage.claims, namespace, name);
     if (claim === null || isDeleting(claim) || ownerOf(claim)?.kind === 'Pod') {
-      return `claim ${name} is missing or about to go`;
+      return `claim ${name} is missing or about to be deleted`;
     }
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) {
-      return `the pod lacks ${name}`;
+      return `the pod does not mount claim ${name}`;
     }
   }
   const current = historyOf(view, set).find((each) => nameOf(each) === set.status?.currentRevision);
@@ -90,7 +92,7 @@ function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
     const down = firstDown(view, set, wanted, wallMs);
     if (down !== undefined) return `ordinal ${down} is not available`;
     const first = surplus.find((each) => !isSurplus || ordinalOf(each) > ordinalOf(pod));
-    if (first !== undefined) return `${nameOf(first)} has to go first`;
+    if (first !== undefined) return `${nameOf(first)} must be removed first`;
   }
   if (isSurplus) return null;
   if (updateStrategy?.type === 'OnDelete') return 'its strategy is OnDelete';
@@ -105,7 +107,7 @@ function deletion(view: View, set: StatefulSet, pod: Pod, wallMs: number): strin
   const ahead = outdated.filter((each) => isUp(each) && ordinalOf(each) > ordinalOf(pod)).length;
   const allowed = Math.max(1, shareOf(updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, replicas, Math.floor));
   return down + ahead < allowed ? null
-    : `${down} pods are down and ${ahead} come first, with maxUnavailable ${allowed}`;
+    : `${down} pods are down and ${ahead} are due before it, and maxUnavailable is ${allowed}`;
 }
 
 /** A claim is deleted with its owner, so it may get one only where the retention policy says Delete. */
@@ -114,7 +116,7 @@ function judgeClaimOwners(commit: Commit): void {
     const owner = ownerOf(claim), { namespace } = claim.metadata;
     if (owner === undefined || owner.uid === (before && ownerOf(before))?.uid) continue;
     commit.justify('claims-are-retained',
-      `${owner.kind} ${owner.name} becomes the owner of claim ${nameOf(claim)}`, (view) => {
+      `${owner.kind} ${owner.name} became the owner of claim ${nameOf(claim)}`, (view) => {
       const pod = owner.kind === 'Pod' ? view.get<Pod>(resources.pods, namespace, owner.name) : null;
       if (pod?.spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined)) return null;
       const set = view.get<StatefulSet>(workloads.statefulSets, namespace, pod === null ? owner.name
@@ -128,7 +130,7 @@ function judgeClaimOwners(commit: Commit): void {
   for (const { object: pod, before } of commit.of<Pod>(resources.pods)) {
     if (before === null || isDeleting(before) || !isDeleting(pod) || ownerOf(pod)?.kind !== 'StatefulSet') continue;
     if (pod.status?.conditions?.some(({ type }) => type === 'DisruptionTarget')) continue;
-    commit.justify('claims-are-retained', `${nameOf(pod)} is deleted`, (view) => {
+    commit.justify('claims-are-retained', `${nameOf(pod)} was deleted`, (view) => {
       const set = view.get<StatefulSet>(workloads.statefulSets, pod.metadata.namespace, ownerOf(pod)?.name);
       if (set === null || set.metadata.uid !== ownerOf(pod)?.uid || isLeaving(view, set)) return null;
       const mustGo = !ordinalsOf(set).includes(ordinalOf(pod))
@@ -137,7 +139,8 @@ function judgeClaimOwners(commit: Commit): void {
         .find((claim) =>
         claim !== null && !isDeleting(claim) && (ownerOf(claim)?.uid === pod.metadata.uid) !== mustGo
         && [undefined, set.metadata.uid, pod.metadata.uid].includes(ownerOf(claim)?.uid));
-      return wrong ? `claim ${nameOf(wrong)} would ${mustGo ? 'stay' : 'go with it'}` : null;
+      return wrong ? `claim ${nameOf(wrong)} would ${mustGo ? 'outlive it' : 'be deleted with it'}, against the `
+        + 'retention policy' : null;
     });
   }
 }
@@ -162,11 +165,14 @@ function wrongStatus(set: StatefulSet, pods: readonly Pod[]): string | null {
 /** The newest revision holds the template, and at most `revisionHistoryLimit` others are unused. */
 export function surplusHistory(view: View, set: Revisioned): string | null {
   const history = historyOf(view, set), { revisionHistoryLimit = 10, template } = set.spec;
-  if (imageIn(history.at(-1)) !== imageOf(template)) return `the newest revision of ${nameOf(set)} is not its template`;
+  if (imageIn(history.at(-1)) !== imageOf(template)) {
+    return `the newest revision of ${nameOf(set)} does not match its template`;
+  }
   const used = [(set as StatefulSet).status?.currentRevision, ...podsOwnedBy(view, set).map(revisionOf)];
   const unused = history.slice(0, -1)
     .filter((each) => !used.some((hash) => hash !== undefined && nameOf(each).endsWith(hash)));
-  return unused.length > revisionHistoryLimit ? `${nameOf(set)} keeps ${unused.length} unused revisions` : null;
+  return unused.length > revisionHistoryLimit
+    ? `${nameOf(set)} keeps ${unused.length} unused revisions; its limit is ${revisionHistoryLimit}` : null;
 }
 
 function wrongRetention(view: View, set: StatefulSet, pods: readonly Pod[]): string | null {
@@ -174,7 +180,8 @@ function wrongRetention(view: View, set: StatefulSet, pods: readonly Pod[]): str
   for (const name of pods.flatMap((pod) => claimNames(set, pod))) {
     const claim = view.get(storage.claims, set.metadata.namespace, name);
     if (claim === null || isDeleting(claim) || (ownerOf(claim)?.uid === set.metadata.uid) === mustGo) continue;
-    return `claim ${name} would ${mustGo ? 'outlive' : 'be deleted with'} its StatefulSet`;
+    return `claim ${name} would ${mustGo ? 'outlive' : 'be deleted with'} its StatefulSet, against the retention `
+      + 'policy';
   }
   return null;
 }

@@ -33,20 +33,22 @@ export function createCleanupOracle(report: Report): CleanupOracle {
     if (resource === resources.namespaces) {
       const [left] = objectsInNamespace(state, name);
       if (left === undefined) return;
-      report('clean-up-first', `namespace ${name} goes at ${revision} with ${left.key} in it`);
+      report('clean-up-first',
+        `namespace ${name} was removed at revision ${revision}, while it still contained ${left.key}`);
     }
     if (byClient || previous?.metadata.finalizers?.includes(foreground) !== true) return;
     const blocking = dependents(state, uid).find((each) => each.object.metadata.ownerReferences
       ?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true));
     if (blocking === undefined) return;
-    report('clean-up-first', `${key} goes at ${revision}, in the foreground, before ${blocking.key}`);
+    report('clean-up-first', `${key} was deleted in the foreground, but was removed at revision ${revision}, before `
+      + `its dependent ${blocking.key}`);
   }
 
   function checkMade(state: State, { key, revision }: Change): void {
     const { namespace } = splitKey(key);
     if (namespace === '') return;
     if (!isNamespaceLeaving(state, namespace)) return;
-    report('nobody-moves-in', `${key} is made at ${revision}, and its namespace is being deleted`);
+    report('nobody-moves-in', `${key} was created at revision ${revision}, although its namespace is being deleted`);
   }
 
   return {
@@ -63,7 +65,7 @@ export function createCleanupOracle(report: Report): CleanupOracle {
       const phase = stored?.status?.phase;
       if (stored?.metadata.uid !== pod.uid || (phase !== 'Succeeded' && phase !== 'Failed')) return;
       report('ended-stays-ended',
-        `${machine} makes container ${name} of ${pod.namespace}/${pod.name}, which has ${phase}`);
+        `${machine} created container ${name} of ${pod.namespace}/${pod.name}, although the pod has already ${phase}`);
     },
   };
 }

@@ -49,8 +49,8 @@ export function createCountsOracle(report: Report): CountsOracle {
 
   function checkCount(seen: number, { key, object, revision }: Change, claimed: number, most: number): void {
     if (claimed <= most) return;
-    report('counted-as-is', `${key} ${object.metadata.uid} says at ${revision} that ${claimed} pods are `
-      + `ready, and since ${seen} no more than ${most} were`);
+    report('counted-as-is', `${key} (${object.metadata.uid}) reported ${claimed} ready pods at revision ${revision}, `
+      + `but at most ${most} were ready since revision ${seen}`);
   }
 
   function checkEndpoints(seen: number, { key, object, revision }: Change): void {
@@ -60,8 +60,8 @@ export function createCountsOracle(report: Report): CountsOracle {
       if (conditions?.ready !== true || targetRef?.uid === undefined) continue;
       const pod = known?.get(targetRef.uid);
       if (pod !== undefined && pod.wellUntil > seen) continue;
-      report('counted-as-is', `${key} offers ${addresses[0]} of ${targetRef.name} at ${revision}, and since `
-        + `${seen} that pod was never ready to serve`);
+      report('counted-as-is', `${key} listed ${addresses[0]} of pod ${targetRef.name} as ready at revision `
+        + `${revision}, but that pod was not ready at any time since revision ${seen}`);
     }
   }
 

@@ -34,7 +34,8 @@ export function createEvictionsOracle(report: Report): EvictionsOracle {
       if (!matchesSelector(one.budget.spec?.selector, previous?.metadata.labels)) continue;
       one.left -= 1;
       if (one.left >= 0) continue;
-      report('evicts-within-budget', `${key} is evicted at ${revision}, and ${place} allows none`);
+      report('evicts-within-budget',
+        `${key} was evicted at revision ${revision}, although ${place} allowed no disruption`);
     }
   }
 

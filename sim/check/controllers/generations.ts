@@ -31,8 +31,8 @@ export function createGenerationsOracle(
     for (const [uid, place] of left) {
       const object = get(state, place);
       if (object?.metadata.uid !== uid || isOver(object as Pod)) continue;
-      report('clean-up-first', `${key} goes at ${revision}, in the foreground, before ${place}, which `
-        + 'belonged to what it owned');
+      report('clean-up-first', `${key} was deleted in the foreground, but was removed at revision ${revision}, before `
+        + `its indirect dependent ${place}`);
     }
   }
 

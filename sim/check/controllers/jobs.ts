@@ -67,16 +67,16 @@ export function createJobsOracle(report: Report, history: Pick<History, 'objectA
     const { metadata: { uid }, spec, status = {} } = object as Job, { succeeded, failed } = of(uid);
     const isIndexed = spec.completionMode === 'Indexed';
     const ended = isIndexed ? new Set(succeeded.values()).size : succeeded.size;
-    const say = (what: string): void => report('ends-are-counted', `${key} ${uid} at ${revision} ${what}`);
+    const say = (what: string): void => report('ends-are-counted', `${key} (${uid}) at revision ${revision} ${what}`);
     const { succeeded: counted = 0, failed: lost = 0 } = status;
-    if (counted > ended) return say(`counts ${counted} that succeeded, and ${ended} have`);
-    if (lost > failed.size) return say(`counts ${lost} that failed, and ${failed.size} have`);
+    if (counted > ended) return say(`counts ${counted} succeeded pods, but only ${ended} have succeeded`);
+    if (lost > failed.size) return say(`counts ${lost} failed pods, but only ${failed.size} have failed`);
     const isComplete = status.conditions?.some(({ type }) => type === 'Complete') === true;
     if (!isComplete || spec.completions === undefined || counted === spec.completions
       || spec.successPolicy !== undefined) {
       return;
     }
-    say(`is complete with ${counted} of ${spec.completions}`);
+    say(`is complete with only ${counted} of ${spec.completions} completions`);
   }
 
   /** It was made upon some version of the Job that was there since: one of them must have had room. */
@@ -89,8 +89,8 @@ export function createJobsOracle(report: Report, history: Pick<History, 'objectA
     const waits = specs.every(({ podReplacementPolicy }) => podReplacementPolicy === 'Failed');
     const count = (waits ? there : active).size;
     if (count <= most) return;
-    report('runs-as-many', `${key} ${uid} has ${count} pods at ${revision}, and may have ${most}`
-      + (waits ? ', with those on their way out' : ''));
+    report('runs-as-many', `${key} (${uid}) has ${count} pods at revision ${revision}; expected at most ${most}`
+      + (waits ? ', terminating pods included' : ''));
   }
 
   return {

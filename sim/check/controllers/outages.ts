@@ -45,8 +45,8 @@ export function createOutagesOracle(
     const taints = node?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? [];
     const forMs = (written.get(index) ?? 0) - downMs;
     if (forMs < toLogMsMax || taints.some((taint) => !silence.includes(taint.key))) return;
-    report('tolerated-as-told', `${key} has to go at ${revision} for the silence of its node, and every node `
-      + `was down ${Math.round(forMs)} ms before`);
+    report('tolerated-as-told', `${key} was evicted at revision ${revision} because its node was unreachable; expected `
+      + `no eviction, since every node had been down for ${Math.round(forMs)} ms`);
   }
 
   /** Nothing was taken from its budget for this pod. */
@@ -59,8 +59,8 @@ export function createOutagesOracle(
       if (changes.some((change) => change.key === key)) continue;
       const mayGo = versionsSince(history, key, seen).some((one) => one === null || spares(one, pod));
       if (mayGo) continue;
-      report('evicts-within-budget', `${name}, which is not ready, is evicted at ${state.revision}, and too `
-        + `few others of ${key} were well since ${seen}`);
+      report('evicts-within-budget', `the unready pod ${name} was evicted at revision ${state.revision}, although `
+        + `${key} has had too few healthy pods since revision ${seen}`);
     }
   }
 

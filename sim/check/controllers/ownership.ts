@@ -108,13 +108,14 @@ export function createOwnershipOracle(
     const isHandOver = splitKey(key).resource === storage.claims && [before?.kind, now.kind].includes('Pod');
     if (before !== null && !isHandOver) {
       report('adopts-orphans-only',
-        `${key} at ${revision} goes from ${before.kind} ${before.uid} to ${now.kind} ${now.uid}`);
+        `${key} passed from ${before.kind} ${before.uid} to ${now.kind} ${now.uid} at revision ${revision}; only an `
+        + 'object without a controller may be adopted');
     }
     // It may have gone since it was looked at, but it must have been there.
     const owner = ownerKey(now.apiVersion, now.kind, splitKey(key).namespace, now.name);
     if (owner !== null && history.keyOfUid(now.uid) !== owner) {
-      report('adopts-orphans-only', `${key} at ${revision} is adopted by ${now.kind} ${now.name} `
-        + `${now.uid}, which never was`);
+      report('adopts-orphans-only',
+        `${key} was adopted at revision ${revision} by ${now.kind} ${now.name} (${now.uid}), which never existed`);
     }
   }
 
@@ -129,8 +130,8 @@ export function createOwnershipOracle(
     // It may have let go of the pod since.
     const owners = versionsSince(history, key, 0).map((one) => (one === null ? null : controllerOf(one)));
     if (owners.some((one) => one?.uid === by.uid)) return;
-    report('no-foreign-deletion', `${by.kind} ${by.name} ${by.uid} says "${message}", but that pod's `
-      + `controller is ${owner === null ? 'nobody' : `${owner.kind} ${owner.uid}`}`);
+    report('no-foreign-deletion', `${by.kind} ${by.name} (${by.uid}) reported "${message}", but that pod's controller `
+      + `is ${owner === null ? 'nobody' : `${owner.kind} ${owner.uid}`}`);
   }
 
   return {
@@ -154,7 +155,7 @@ export function createOwnershipOracle(
           && previous.metadata.deletionTimestamp === undefined);
         if (goes && reasonFor(state, change) === null) {
           report('no-foreign-deletion',
-            `a controller deletes ${key} at ${revision}, which it does not own`);
+            `a controller deleted ${key} at revision ${revision}, although it does not own it`);
         }
         if (type === 'MODIFIED') checkAdoption(change);
       }

@@ -65,8 +65,8 @@ export function createReleasesOracle(report: Report): ReleasesOracle {
     const most = own.reduce((sum, each) =>
       sum + (revision - each.emptyAt > forgottenAfter ? 0 : each.most), 0);
     if (most >= (spec.replicas ?? 1)) return;
-    report('releases-hold', `${key} says at ${revision} that its rollout is done, and of the `
-      + `${spec.replicas} pods of that version no more than ${most} were ready`);
+    report('releases-hold', `${key} reported its rollout complete at revision ${revision}, but at most ${most} of the `
+      + `${spec.replicas} new pods were ready`);
   }
 
   return {

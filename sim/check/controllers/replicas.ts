@@ -44,8 +44,8 @@ export function createReplicasOracle(
       controllerOf(other)?.uid === owner.uid && isActive(other)
       && ever(seen, other, (one) => !isReady(one) && controllerOf(one)?.uid === owner.uid));
     if (worse === undefined) return;
-    report('gives-up-worst', `ReplicaSet ${owner.name} gives up ${splitKey(key).name} at ${revision}, `
-      + `which is ready, and keeps ${worse.metadata.name}, which is not`);
+    report('gives-up-worst', `ReplicaSet ${owner.name} deleted the ready pod ${splitKey(key).name} at revision `
+      + `${revision}; expected it to delete the unready ${worse.metadata.name} first`);
   }
 
   return {
@@ -71,8 +71,8 @@ export function createReplicasOracle(
         const wanted = versionsSince(history, objectKey(resources.replicaSets, namespace, name), seen)
           .map((set) => (set as ReplicaSet | null)?.spec.replicas ?? 1);
         if (active <= Math.max(...wanted)) continue;
-        report('as-many-as-wanted', `ReplicaSet ${name} wants ${Math.max(...wanted)} pods at most since `
-          + `${seen}, and the leader of term ${fence} has made ${active} that are there`);
+        report('as-many-as-wanted', `the leader of term ${fence} created ${active} active pods for ReplicaSet ${name}, `
+          + `which has wanted at most ${Math.max(...wanted)} since revision ${seen}`);
       }
     },
   };

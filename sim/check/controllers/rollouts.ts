@@ -69,7 +69,7 @@ export function createRolloutsOracle(
     for (const wrong of [missingAfter, excessAfter]) {
       const found = all.map((rollout) => (rollout === null ? null : wrong(rollout, sizes)));
       if (found.includes(null)) continue;
-      report('rollout-as-told', `${key} sizes ${names} anew at ${revision}, which leaves ${found[0]}`);
+      report('rollout-as-told', `${key} scaled ${names} at revision ${revision}, which leaves ${found[0]}`);
     }
   }
 
@@ -89,8 +89,8 @@ export function createRolloutsOracle(
         && controllerOf(before)?.uid === owner;
     });
     if (old === undefined) return;
-    report('rollout-as-told', `${key} is to be recreated, and ${splitKey(change.key).name} gets pods at `
-      + `${change.revision} while ${old.metadata.name} still runs`);
+    report('rollout-as-told', `${key} has the strategy Recreate, but ${splitKey(change.key).name} was scaled up at `
+      + `revision ${change.revision} while the old pod ${old.metadata.name} was still running`);
   }
 
   return {
@@ -139,7 +139,8 @@ function missingAfter({ deployment, sets }: Rollout, sizes: ReadonlyMap<ObjectKe
   const may = amount(maxUnavailable, wanted);
   // Both nothing would never get anywhere: then one may be missing.
   const least = wanted - (may === 0 && amount(maxSurge, wanted) === 0 ? 1 : may);
-  return after >= Math.min(before, least) ? null : `${after} available of ${before}, and ${least} are wanted`;
+  return after >= Math.min(before, least) ? null
+    : `${after} pods available (before: ${before}); maxUnavailable requires at least ${least}`;
 }
 
 /** The sets together may grow to what is wanted and the surge. */
@@ -150,7 +151,8 @@ function excessAfter({ deployment, sets }: Rollout, sizes: ReadonlyMap<ObjectKey
     [...all].reduce((total, [, size]) => total + size, 0);
   const before = sum(old), after = sum(new Map([...old, ...sizes]));
   const most = wanted + amount(strategy?.rollingUpdate?.maxSurge ?? '25%', wanted, Math.ceil);
-  return after <= Math.max(before, most) ? null : `${after} wanted of ${before}, and ${most} may be`;
+  return after <= Math.max(before, most) ? null
+    : `${after} replicas in all (before: ${before}); maxSurge allows at most ${most}`;
 }
 
 const amount = (value: number | string, of: number, round = Math.floor): number =>

@@ -43,12 +43,12 @@ function statefulProblem(state: State, set: StatefulSet, lost: readonly string[]
   for (let position = 0; position < replicas; position++) {
     const podName = `${name}-${(ordinals?.start ?? 0) + position}`;
     const pod = pods.find(({ metadata }) => metadata.name === podName);
-    if (pod === undefined || !isWell(pod)) return `stateful set ${name} has no ready pod ${podName}`;
-    if (position >= partition && !isUpdated(set, pod)) return `stateful set ${name} has not updated ${podName}`;
+    if (pod === undefined || !isWell(pod)) return `StatefulSet ${name} has no ready pod ${podName}`;
+    if (position >= partition && !isUpdated(set, pod)) return `StatefulSet ${name} has not updated pod ${podName}`;
   }
   const ready = set.status?.readyReplicas ?? 0;
   if (pods.length === replicas && ready === replicas) return null;
-  return `stateful set ${name} has ${pods.length} pods and reports ${ready} of ${replicas} ready`;
+  return `StatefulSet ${name} has ${pods.length} pods and reports ${ready} ready; expected ${replicas}`;
 }
 
 function daemonProblem(state: State, set: DaemonSet, lost: readonly string[]): string | null {
@@ -61,7 +61,8 @@ function daemonProblem(state: State, set: DaemonSet, lost: readonly string[]): s
     const here = pods.filter(({ spec }) => spec.nodeName === name);
     const wanted = closedTo(node, { ...set, spec: set.spec.template.spec, status: {} }) === null ? 1 : 0;
     if (here.length === wanted && here.every((pod) => isWell(pod) && (!mustUpdate || isUpdated(set, pod)))) continue;
-    return `daemon set ${set.metadata.name} has ${here.length} pods on ${name}; it wants ${wanted}, ready and updated`;
+    return `DaemonSet ${set.metadata.name} has ${here.length} pods on ${name}; expected ${wanted}, ready and up to `
+      + 'date';
   }
   return null;
 }

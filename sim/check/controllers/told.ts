@@ -53,16 +53,16 @@ export function createToldOracle(report: Report): ToldOracle {
       return well === currentHealthy && least !== null && allowed <= well - least;
     });
     if (isTrue) return;
-    const found = moments.map(({ healthy, least }) => `${healthy.length} of ${least}`).join(', ');
-    report('told-as-it-was', `${key} says at ${revision} that ${allowed} pods may go, with `
-      + `${currentHealthy} that are well; since it was last written there were ${found || 'none'}`);
+    const found = moments.map(({ healthy, least }) => `${healthy.length} healthy with ${least} required`).join(', ');
+    report('told-as-it-was', `${key} allowed ${allowed} disruptions with ${currentHealthy} healthy pods at revision `
+      + `${revision}, which matches no moment since its last update: ${found || 'none'}`);
   }
 
   function checkEndpoints({ key, object, previous, revision }: Change): void {
     const moments = offers.get(key) ?? [], told = toldBy(object);
     if (moments.includes(told) || (previous !== null && told === toldBy(previous))) return;
-    report('told-as-it-was', `${key} offers ${told || 'nobody'} at ${revision}, and since it was last `
-      + `written the slices offered ${moments.map((each) => each || 'nobody').join('; then ')}`);
+    report('told-as-it-was', `${key} listed ${told || 'no address'} at revision ${revision}, which matches no state of `
+      + `its EndpointSlices since its last update: ${moments.map((each) => each || 'none').join('; then ')}`);
   }
 
   /** `afresh`: what was before does not count any more. */

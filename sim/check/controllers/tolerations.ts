@@ -35,8 +35,9 @@ export function createTolerationsOracle(
           .map((node) => (node === null ? 0 : borneUntilMs(node as Node, pod)) - nowMs);
         if (early.some((ms) => ms <= roundingMs)) continue;
         const [first = 0] = early;
-        report('tolerated-as-told', `${key} has to go at ${revision}, `
-          + (first === Infinity ? 'and bears every taint of its node' : `${first} ms before it would`));
+        report('tolerated-as-told', `${key} was evicted at revision ${revision}, `
+          + (first === Infinity
+          ? 'although it tolerates every taint of its node' : `${first} ms before its toleration expired`));
       }
     },
   };

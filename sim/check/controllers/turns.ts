@@ -42,8 +42,8 @@ export function createTurnsOracle(report: Report, history: Pick<History, 'object
       // It was there all the time: what is over never goes on again.
       const isOld = other !== key && history.objectAt(other, seen) !== null;
       if (!isOld || (policy === 'Replace' && leaves)) continue;
-      report('one-job-at-a-time', `${cron}, whose policy is ${policy}, makes ${key} at ${revision} while `
-        + `${other} goes on`);
+      report('one-job-at-a-time', `${cron} has the concurrency policy ${policy}, but created ${key} at revision `
+        + `${revision} while ${other} was still active`);
     }
   }
 

@@ -57,13 +57,13 @@ export function createHistory(report: Report, readEntry: OncePort['entry'] = eac
     const { uid, resourceVersion } = change.object.metadata;
     const before = Number(change.previous?.metadata.resourceVersion ?? 0);
     if (Number(resourceVersion) !== change.revision || before >= change.revision) {
-      report('identity', `${change.key} has revision ${resourceVersion} after ${before}, changed at `
-        + `${change.revision}`);
+      report('identity', `${change.key} changed at revision ${change.revision} and got resourceVersion `
+        + `${resourceVersion}; expected that revision, and above the earlier ${before}`);
     }
     const owner = uids.get(uid);
     if (owner === undefined) uids.set(uid, change.key);
     else if (owner !== change.key || change.type === 'ADDED') {
-      report('identity', `uid ${uid} of ${owner} is given to ${change.key} at ${change.revision} too`);
+      report('identity', `${change.key} got the uid ${uid} at revision ${change.revision}, which ${owner} already had`);
     }
   }
 
@@ -85,7 +85,7 @@ export function createHistory(report: Report, readEntry: OncePort['entry'] = eac
       const mine = digests[other.revision], theirs = digestOf(other);
       if (mine !== theirs) {
         report('state-digest',
-          `${who} has ${theirs} at index ${other.revision}, not ${mine ?? 'a committed state'}`);
+          `${who} has the state digest ${theirs} at index ${other.revision}; expected ${mine ?? 'a committed state'}`);
       }
       repetitions.compare(who, other);
     },
@@ -153,20 +153,21 @@ export function createRepetitions(report: Report): Repetitions {
       if (!isOver) runs.set(id.origin, id.incarnation);
       if (duplicate || (!outcome.ok && outcome.refusal.reason === 'TooOld')) {
         if (before !== undefined || isOver) return;
-        report('applied-once', `command ${name} at ${index} is passed over, and was never judged`);
+        report('applied-once', `command ${name} at index ${index} was skipped as a repeat, but had never been applied`);
       } else if (isOver) {
         // What is known of a run is forgotten with the next one.
-        report('applied-once', `command ${name} is judged at ${index}, after one of run ${run}`);
+        report('applied-once',
+          `command ${name} was applied at index ${index}, after a command from its sender's later run ${run}`);
       }
       // Refused ones too: their clients were told so.
       if (before === undefined) judged.set(name, index);
-      else report('applied-once', `command ${name} is judged at ${before} and again at ${index}`);
+      else report('applied-once', `command ${name} was applied at index ${before} and again at ${index}`);
     },
     compare(who, other) {
       const memory = memories.get(other.revision);
       if (memory === undefined || memory === memoryOf(other)) return;
-      report('state-digest', `${who} holds other objects, or knows other commands to be applied, at index `
-        + `${other.revision}: ${memoryOf(other)}, not ${memory}`);
+      report('state-digest', `${who} has different objects or applied commands at index ${other.revision}: found `
+        + `${memoryOf(other)}; expected ${memory}`);
     },
   };
 }

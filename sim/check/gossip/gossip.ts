@@ -80,7 +80,8 @@ export function createGossipOracle(
       checkTime(peer, subject, status);
       const expected = calm?.get(subject);
       if (status === 'alive' || expected?.status !== 'alive' || !isCalm(peer)) return;
-      report('bounded-suspicion', `${peer} takes ${expected.name}, which lives and is well, for ${status}`);
+      report('bounded-suspicion',
+        `${peer} marked ${expected.name} as ${status}, although it is healthy and no fault is active`);
     },
     opened(peer, name) {
       words.opened(peer);
@@ -95,11 +96,11 @@ export function createGossipOracle(
           if (id === viewer.id) continue;
           if (status === 'alive' && words.isOld(viewer.id, id)) {
             report('gossip-converges',
-              `${viewer.name} still tells of a beat of ${name} from before its last start`);
+              `${viewer.name} still relays a heartbeat that ${name} sent before its last restart`);
           }
           const believed = views.get(viewer.name)?.get(id) ?? 'alive';
           if (believed === status) continue;
-          report('gossip-converges', `${viewer.name} takes ${name} for ${believed}, ${name} is ${status}`);
+          report('gossip-converges', `${viewer.name} sees ${name} as ${believed}; expected ${status}`);
         }
       }
       calm = new Map(expected.map((each) => [each.id, each]));
@@ -108,8 +109,8 @@ export function createGossipOracle(
       const seconds = (nowMs() - measuredMs) / 1_000, most = gossipBytesPerSecondMax(names.size);
       for (const [peer, sum] of bytes) {
         if (calm !== null && seconds >= 5 && sum / seconds > most) {
-          report('bounded-gossip', `${names.get(peer) ?? peer} sends ${Math.round(sum / seconds)} bytes of `
-            + `gossip a second, more than ${most}`);
+          report('bounded-gossip', `${names.get(peer) ?? peer} sends ${Math.round(sum / seconds)} bytes of gossip a `
+            + `second; expected at most ${most}`);
         }
       }
       bytes.clear();
@@ -130,7 +131,8 @@ export function createGossipOracle(
     const forMs = now - (sinceMs ?? now), isOld = now - (deadMs.get(subject) ?? -Infinity) < heardLateMs;
     deadMs.set(subject, now);
     if (forMs >= timeToRefuteMs || isOld) return;
-    report('time-to-refute', `${viewer} takes ${subject} for dead, suspect for ${Math.round(forMs)} ms`);
+    report('time-to-refute', `${viewer} declared ${subject} dead after suspecting it for ${Math.round(forMs)} ms; `
+      + `expected at least ${timeToRefuteMs} ms`);
   }
 
   function isCalm(viewer: string): boolean {

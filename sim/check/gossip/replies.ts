@@ -69,8 +69,8 @@ export function createRepliesOracle(report: Report, readMessage: ReadMessage): R
     denial.left -= 1;
     if (own > denial.incarnation) talk.denial = null;
     else if (denial.left === 0) {
-      report('refutes', `${peer} was told that it is suspect or dead in incarnation ${denial.incarnation}, `
-        + `and does not say that it lives in a later one: ${own < 0 ? 'nothing' : own}`);
+      report('refutes', `${peer} heard that it is suspect or dead in incarnation ${denial.incarnation}; expected it to `
+        + `announce a higher one, but it announced ${own < 0 ? 'nothing' : own}`);
     }
   }
 
@@ -80,8 +80,8 @@ export function createRepliesOracle(report: Report, readMessage: ReadMessage): R
     reminder.left -= 1;
     if (said >= reminder.incarnation) reminders.delete(to);
     else if (reminder.left === 0) {
-      report('reminds', `${to} speaks as in an incarnation before ${reminder.incarnation}, of which ${peer} `
-        + 'knows, and does not tell it');
+      report('reminds', `${to} used an incarnation below ${reminder.incarnation}; expected ${peer} to tell it of the `
+        + 'newer one, but it did not');
     }
   }
 

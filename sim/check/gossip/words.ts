@@ -60,7 +60,7 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
     const before = former.get(peer);
     if (before !== undefined && incarnation <= before) {
       report('incarnation-grows',
-        `${peer} calls itself incarnation ${incarnation}, in an earlier run it was ${before}`);
+        `${peer} announced incarnation ${incarnation}; expected one above ${before}, which it used in an earlier run`);
     }
     for (const known of [own, lately]) {
       if (incarnation > (known.get(peer) ?? -1)) known.set(peer, incarnation);
@@ -75,13 +75,14 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
     if (of === peer) spoke(peer, incarnation);
     else if (incarnation > (own.get(of) ?? 0)) {
       report('no-resurrection',
-        `${peer} says that ${of} is ${status} in incarnation ${incarnation}, which it never was`);
+        `${peer} reported ${of} as ${status} in incarnation ${incarnation}, but that peer never reached that `
+        + 'incarnation');
     }
     const before = said.get(of), now = rank[status];
     if (before !== undefined
       && (incarnation < before.incarnation || (incarnation === before.incarnation && now < before.rank))) {
-      report('no-resurrection', `${peer} says that ${of} is ${status} in incarnation ${incarnation}, after `
-        + `${Object.keys(rank)[before.rank] ?? ''} in ${before.incarnation}`);
+      report('no-resurrection', `${peer} reported ${of} as ${status} in incarnation ${incarnation}, which is older `
+        + `than its earlier report: ${Object.keys(rank)[before.rank] ?? ''} in incarnation ${before.incarnation}`);
     }
     if (before === undefined || before.incarnation !== incarnation || before.rank !== now) {
       said.set(of, { incarnation, rank: now });
@@ -93,8 +94,8 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
       if (of === peer) spoke(peer, incarnation);
       const [last = 0, at = 0] = told.get(of) ?? [];
       if (incarnation < last || (incarnation === last && sequence < at)) {
-        report('beats-go-forward', `${peer} tells of beat ${incarnation}/${sequence} of ${of}, after `
-          + `${last}/${at}`);
+        report('beats-go-forward',
+          `${peer} relayed heartbeat ${incarnation}/${sequence} of ${of} after the newer ${last}/${at}`);
       }
       told.set(of, [incarnation, sequence]);
     }

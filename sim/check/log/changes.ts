@@ -62,14 +62,16 @@ export function createChangesOracle(report: Report, log: LogOracle): ChangesOrac
           && former.voters() === first.voters();
         if (isTakenBack) return;
         return report('one-change-at-a-time',
-          `${peer} proposes a membership at ${first.index}, the one at ${earlier.index} is not committed`);
+          `${peer} proposed a membership change at index ${first.index} before the one at index ${earlier.index} was `
+          + 'committed');
       }
       const changed = [...new Set([...voters, ...before.voters])]
         .filter((id) => voters.includes(id) !== before.voters.includes(id));
       const growsFromOne = before.voters.length === 1 && voters.length === 3 && changed.length === 2;
       if (changed.length > 1 && !growsFromOne) {
         report('one-change-at-a-time',
-          `${peer} changes the votes of ${changed.join(' and ')} at ${first.index}`);
+          `${peer} changed the votes of ${changed.join(' and ')} in the one entry ${first.index}; expected one voter `
+          + 'at a time');
       }
     },
   };

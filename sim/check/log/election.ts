@@ -44,7 +44,7 @@ export function createElectionOracle(report: Report): ElectionOracle {
     const before = votes.get(term);
     if (before === undefined) votes.set(term, candidate);
     else if (before !== candidate) {
-      report('one-vote-per-term', `${peer} voted for ${before} and for ${candidate} in term ${term}`);
+      report('one-vote-per-term', `${peer} voted for both ${before} and ${candidate} in term ${term}`);
     }
     promise(peer, term);
   }
@@ -65,24 +65,25 @@ export function createElectionOracle(report: Report): ElectionOracle {
         leaders.set(term, peer);
         if (term > newest.term) newest = { peer, term };
       } else if (leader !== peer) {
-        report('election-safety', `${leader} and ${peer} both lead in term ${term}`);
+        report('election-safety', `${leader} and ${peer} were both leader of term ${term}`);
       }
     },
     acts(peer, term) {
       const other = actors.get(term);
       if (other === undefined) actors.set(term, peer);
       else if (other !== peer) {
-        report('one-writer-per-fence', `${other} and ${peer} both run the leader's actors in term ${term}`);
+        report('one-writer-per-fence', `${other} and ${peer} both ran the scheduler and controllers in term ${term}`);
       }
     },
     restarted(peer, { term, vote }) {
       const before = known(peer);
       if (term < before.term) {
-        report('terms-grow', `${peer} starts again in term ${term}, after it voted or led in ${before.term}`);
+        report('terms-grow', `${peer} restarted in term ${term}, although it had voted or led in term ${before.term}`);
       }
       const given = before.votes.get(term);
       if (given !== undefined && vote !== given) {
-        report('one-vote-per-term', `${peer} forgot its vote for ${given} in term ${term}, now: ${vote}`);
+        report('one-vote-per-term',
+          `${peer} restarted with the vote ${vote} in term ${term}; expected its earlier vote for ${given}`);
       }
     },
     wiped(peer) { peers.delete(peer); },

@@ -48,8 +48,8 @@ export function createFollowingOracle(
       } else one.aloneMs += Math.min(now - one.sentMs, gapMsMax);
       one.sentMs = now;
       if (one.aloneMs <= aloneMsMax) return;
-      report('followed', `${nameOf(peer)} leads in term ${term}, and no quorum has answered for `
-        + `${Math.round(one.aloneMs)} ms`);
+      report('followed', `${nameOf(peer)} is still leader of term ${term} after ${Math.round(one.aloneMs)} ms without `
+        + `a quorum; expected it to step down within ${aloneMsMax} ms`);
     },
     heard(peer, from, frame) {
       const one = leading.get(peer);

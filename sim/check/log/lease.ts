@@ -44,8 +44,8 @@ export function createLeaseOracle(
       if (role !== 'leader') return;
       if (term > newest.term) newest = { term, name };
       if (!lease || newest.term === term) return;
-      report('lease-is-exclusive', `${name} holds a lease in term ${term}, but ${newest.name} leads in term `
-        + `${newest.term} already`);
+      report('lease-is-exclusive', `${name} still holds a lease for term ${term}, although ${newest.name} is already `
+        + `leader of term ${newest.term}`);
     },
     opened(peer, term) {
       if (term > 0) leaders.set(peer, { atMs: nowMs(), term });
@@ -72,8 +72,9 @@ export function createLeaseOracle(
       const leader = leaders.get(peer);
       // A vote may have waited for the disk, and have been given before this leader was elected by it.
       if (leader === undefined || message.term <= leader.term || nowMs() - leader.atMs >= silentMs) return;
-      report('lease-is-respected', `${peer} would elect ${to} in term ${message.term}, though it heard a `
-        + `leader, or started, ${Math.round(nowMs() - leader.atMs)} ms ago`);
+      report('lease-is-respected', `${peer} granted ${to} a vote for term ${message.term} only `
+        + `${Math.round(nowMs() - leader.atMs)} ms after it heard a leader or started; expected it to refuse for `
+        + `${silentMs} ms`);
     },
   };
 }

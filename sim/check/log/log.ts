@@ -41,7 +41,8 @@ export function createLogOracle(report: Report): LogOracle {
     const { index, term } = entry;
     const prevTerm = termIn(log, index - 1);
     if (prevTerm === null) {
-      report('log-matching', `${peer} writes entry ${index} after ${log.base + log.terms.length}`);
+      report('log-matching',
+        `${peer} wrote entry ${index}, which leaves a gap: its log ends at ${log.base + log.terms.length}`);
       return;
     }
     log.terms.length = index - log.base - 1;
@@ -54,10 +55,10 @@ export function createLogOracle(report: Report): LogOracle {
     const same = known.find((each) => each.entry.term === term);
     if (same === undefined) known.push({ entry, prevTerm, by: peer });
     else if (!sameEntry(same.entry, entry)) {
-      report('log-matching', `entry ${index} of term ${term} is not the same on ${same.by} and on ${peer}`);
+      report('log-matching', `entry ${index} of term ${term} differs between ${same.by} and ${peer}`);
     } else if (same.prevTerm !== prevTerm) {
-      report('log-matching', `entry ${index} of term ${term} follows term ${same.prevTerm} on ${same.by}, `
-        + `term ${prevTerm} on ${peer}`);
+      report('log-matching', `entry ${index} of term ${term} follows an entry of term ${same.prevTerm} on ${same.by}, `
+        + `but of term ${prevTerm} on ${peer}`);
     } else {
       // The very same object is what the next peers have: no bytes need be compared.
       same.entry = entry;

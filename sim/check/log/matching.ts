@@ -43,8 +43,8 @@ export function createMatchingOracle(
   function checkTerm(peer: PeerId, term: number): void {
     const hard = diskOf.get(peer)?.synced.hard;
     if (hard === undefined || hard.term > term || (hard.term === term && hard.vote === peer)) return;
-    report('promises-are-durable', `${peer} leads in term ${term}, its disk has term ${hard.term} and a vote `
-      + `for ${hard.vote ?? 'nobody'}`);
+    report('promises-are-durable', `${peer} leads term ${term} before its own vote is on disk, which has term `
+      + `${hard.term} and a vote for ${hard.vote ?? 'nobody'}`);
   }
 
   function promise(peer: PeerId, index: number): void {
@@ -58,8 +58,8 @@ export function createMatchingOracle(
     const known = leading.get(leader), match = known?.term === term ? known.match.get(to) ?? 0 : 0;
     // From nothing, it claims nothing: so it speaks to one that waits for a snapshot.
     if (prevIndex === 0 || prevIndex >= match) return;
-    report('match-grows', `${leader} leads in term ${term} and sends ${to} what follows ${prevIndex}, `
-      + `after ${to} said that it agrees up to ${match}`);
+    report('match-grows', `${leader}, leader of term ${term}, sent ${to} the entries after index ${prevIndex}, `
+      + `although it had acknowledged up to ${match}`);
   }
 
   return {
@@ -98,8 +98,9 @@ export function createMatchingOracle(
       if (snapshot !== undefined || gone === null) return;
       const first = entries.find(({ index }) => index === truncateAfter + 1);
       if (first !== undefined && first.term !== gone) return;
-      report('gives-up-contradictions-only', `${peer} drops entry ${truncateAfter + 1} of term ${gone}, `
-        + (first === undefined ? 'and nothing contradicts it' : 'and writes the same again'));
+      report('gives-up-contradictions-only', `${peer} dropped entry ${truncateAfter + 1} of term ${gone}, `
+        + (first === undefined ? 'although no entry of the leader conflicts with it'
+          : `although the leader's entry there is the same`));
     },
     opened(peer, { snapshot, entries }) {
       leading.delete(peer);
@@ -107,9 +108,9 @@ export function createMatchingOracle(
       if (before === undefined || snapshot.index >= before.index) return;
       const found = entries.find(({ index }) => index === before.index);
       if (found?.term === before.term) return;
-      report('promises-outlive-restarts', `${peer} said that it has entry ${before.index} of term `
-        + `${before.term}, and starts again `
-        + (found === undefined ? 'without it' : `with one of term ${found.term}`));
+      report('promises-outlive-restarts',
+        `${peer} acknowledged entry ${before.index} of term ${before.term}, but restarted `
+        + (found === undefined ? 'without it' : `with an entry of term ${found.term} in its place`));
     },
     looked(peer, { role, term, voters }) {
       const known = leading.get(peer);

@@ -51,8 +51,8 @@ export function createMembershipOracle(report: Report): MembershipOracle {
     const granted = grants.get(`${peer}/${term}`) ?? new Set();
     const willing = voters.filter((id) => id === peer || granted.has(id));
     if (asked.has(`${peer}/${term}`) || willing.length * 2 > voters.length) return;
-    report('asks-first', `${name} stands for election in term ${term}, which ${willing.length} of `
-      + `${voters.length} voters would have`);
+    report('asks-first', `${name} started an election for term ${term} with the pre-votes of only ${willing.length} of `
+      + `${voters.length} voters; expected a majority`);
   }
 
   /** The entry that opens a leader's term must be committed before it touches the membership. */
@@ -61,8 +61,8 @@ export function createMembershipOracle(report: Report): MembershipOracle {
   ): void {
     for (const { index, term } of one.configs.splice(0)) {
       if (now.role !== 'leader' || term !== now.term || termAt(now.commit) === term) continue;
-      report('configs-wait', `${name} changes the membership by entry ${index} of term ${term} while it has `
-        + `committed nothing of that term: ${now.commit} is of term ${termAt(now.commit)}`);
+      report('configs-wait', `${name} changed the membership in entry ${index} before committing an entry of its term `
+        + `${term}: the last committed entry, ${now.commit}, is of term ${termAt(now.commit)}`);
     }
   }
 
@@ -74,16 +74,16 @@ export function createMembershipOracle(report: Report): MembershipOracle {
     Object.assign(one, { members: now.members, config });
     const found = textOf(now.members);
     if (found === config.members) return;
-    report('membership-is-history', `${name} at ${now.commit} has the members ${found}, but since `
-      + `${config.index} they are ${config.members}`);
+    report('membership-is-history', `${name} has the members ${found} at index ${now.commit}; expected `
+      + `${config.members}, as committed at index ${config.index}`);
   }
 
   function checkSnapshots(one: Known, name: string): void {
     for (const { index, members } of one.snapshots.splice(0)) {
       const config = configAt(configs, index), found = textOf(members);
       if (config === null || found === config.members) continue;
-      report('membership-is-history', `${name} stores a snapshot of ${index} with the members ${found}, but `
-        + `since ${config.index} they are ${config.members}`);
+      report('membership-is-history', `${name} stored a snapshot at index ${index} with the members ${found}; expected `
+        + `${config.members}, as committed at index ${config.index}`);
     }
   }
 

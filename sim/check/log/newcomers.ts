@@ -46,8 +46,8 @@ export function createNewcomersOracle(
     // What the leader knows of it is a few beats old.
     if (last >= letInAt && last > 0 && index - last <= 2 * limits.promotionLagMax) return;
     report('votes-are-earned',
-      `entry ${index} gives ${member.name} a vote, on whose disk the log ends at ${last}; `
-      + `the last member was let in at ${letInAt}`);
+      `entry ${index} promoted ${member.name} before it had caught up: its log ends at index ${last}, and the newest `
+      + `member was admitted at index ${letInAt}`);
   }
 
   return {
@@ -60,9 +60,9 @@ export function createNewcomersOracle(
       const one = lost.get(peer);
       if (one === undefined || role === 'learner') return;
       if (one.learned && lastIndex >= one.through) return void lost.delete(peer);
-      const now = one.learned ? `it has ${lastIndex}` : 'it has not been a learner since';
-      report('newcomers-learn', `${peer} would vote again after it lost a log of which ${one.through} `
-        + `entries were committed; ${now}`);
+      const now = one.learned ? `its log ends at index ${lastIndex}` : 'it has not caught up as a learner since';
+      report('newcomers-learn',
+        `${peer} acts as a voter again after losing a log with ${one.through} committed entries, but ${now}`);
     },
     wrote({ kind, index, term, data }) {
       if (kind !== 'config' || judged.has(`${index}/${term}`)) return;

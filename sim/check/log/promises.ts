@@ -36,8 +36,8 @@ export function createPromisesOracle(
   function checkVote(disk: DiskView, term: number, candidate: PeerId): void {
     const { hard } = disk.synced;
     if (hard.term > term || (hard.term === term && hard.vote === candidate)) return;
-    report('promises-are-durable', `${disk.name} gives its vote in term ${term} to ${candidate}, but on its `
-      + `disk are term ${hard.term} and the vote ${hard.vote ?? 'for nobody'}`);
+    report('promises-are-durable', `${disk.name} voted for ${candidate} in term ${term} before storing the vote: its `
+      + `disk has term ${hard.term} and the vote ${hard.vote ?? 'for nobody'}`);
   }
 
   /** What is on disk was decided by the log that it came from, which is at least as far by now. */
@@ -45,14 +45,15 @@ export function createPromisesOracle(
     const known = behind.get(peer);
     if (known?.candidate !== candidate || known.term !== term) return;
     const [voter, other] = [peer, candidate].map((id) => diskOf.get(id)?.name ?? id);
-    report('elects-the-complete', `${voter} votes for ${other} in term ${term}, whose log is behind its own`);
+    report('elects-the-complete',
+      `${voter} voted for ${other} in term ${term}, although that candidate's log is behind its own`);
   }
 
   function checkEntries(disk: DiskView, term: number, index: number): void {
     const { hard, snapshot, entries } = disk.synced, last = entries.at(-1)?.index ?? 0;
     if (hard.term > term || (hard.term === term && Math.max(snapshot.index, last) >= index)) return;
-    report('promises-are-durable', `${disk.name} says in term ${term} that it has all up to ${index}, but on `
-      + `its disk are term ${hard.term} and entries up to ${Math.max(snapshot.index, last)}`);
+    report('promises-are-durable', `${disk.name} acknowledged the entries up to index ${index} in term ${term}, but `
+      + `its disk has term ${hard.term} and entries up to index ${Math.max(snapshot.index, last)}`);
   }
 
   function answers(peer: PeerId, term: number, index: number): void {
@@ -92,8 +93,8 @@ export function createPromisesOracle(
       const promise = answered.get(peer), [first] = entries;
       const kept = Math.min(truncateAfter ?? Infinity, first === undefined ? Infinity : first.index - 1);
       if (promise === undefined || kept >= promise.index || terms.get(peer) !== promise.term) return;
-      report('promises-are-kept', `${peer} drops what comes after ${kept}, but has told the leader of term `
-        + `${promise.term} that it has all up to ${promise.index}`);
+      report('promises-are-kept', `${peer} dropped the entries after index ${kept}, although it had acknowledged up to `
+        + `index ${promise.index} to the leader of term ${promise.term}`);
     },
     wiped(peer) {
       answered.delete(peer);

@@ -33,7 +33,8 @@ export function createReadsOracle(report: Report, committed: () => number): Read
       const floor = asked.get(to)?.get(message.id);
       if (message.index === null || floor === undefined || message.index >= floor) return;
       report('reads-are-current',
-        `${peer} lets ${to} read at ${message.index}, and ${floor} was committed when it asked`);
+        `${peer} gave ${to} the read index ${message.index}; expected at least ${floor}, which was committed when it `
+        + 'asked');
     },
     ended: (peer) => { asked.delete(peer); },
   };

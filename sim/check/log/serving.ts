@@ -65,8 +65,8 @@ export function createServingOracle(report: Report, nowMs: () => number): Servin
       one.refused = false;
       one.restMs = 0;
       if (one.awakeMs <= closedMsMax) return;
-      report('takes-writes', `${name} leads in term ${term}, has committed all that it was given, and has `
-        + `refused every write for ${Math.round(one.awakeMs)} ms`);
+      report('takes-writes', `${name}, leader of term ${term}, has refused every write for ${Math.round(one.awakeMs)} `
+        + 'ms with nothing left to commit; expected it to accept writes or step down');
     },
     ended(name) { closed.delete(name); },
   };

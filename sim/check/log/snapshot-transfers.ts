@@ -27,8 +27,8 @@ export function createSnapshotTransfersOracle(report: Report, nowMs: () => numbe
       const { received = 0, activeMs = nowMs() } = message.offset === 0 ? {} : transfers.get(link) ?? {};
       if (message.offset <= received) transfers.set(link, { received, activeMs: nowMs() });
       else if (nowMs() - activeMs > limits.snapshotRetryMs / 2) {
-        report('snapshot-resumes', `the snapshot from ${link} resumes at byte ${message.offset}, `
-          + `but only ${received} are known to have arrived`);
+        report('snapshot-resumes', `the snapshot from ${link} resumed at byte ${message.offset}; expected byte `
+          + `${received}, the first that is missing`);
       }
     },
   };

@@ -12,13 +12,13 @@ export function wrongDnsAnswer(state: State, node: string, name: string, answer:
   const given = answer.records.map(({ data }) => String(data));
   const expected = expectedAddresses(state, name);
   const code = expected.size > 0 ? 'NOERROR' : 'NXDOMAIN';
-  if (answer.code !== code) return `${answer.code} instead of ${code}`;
+  if (answer.code !== code) return `${answer.code}; expected ${code}`;
   const stray = given.find((address) => !expected.has(address));
   if (stray !== undefined) return `${stray}, which is neither its cluster IP nor a ready endpoint`;
   if (expected.size > 0 && given.length === 0) return 'no address';
   // A peer may consider any other node dead, but never its own.
   const missing = [...expected].find(([address, on]) => on === node && !given.includes(address));
-  return missing === undefined ? null : `a list without the local endpoint ${missing[0]}`;
+  return missing === undefined ? null : `a list that lacks the local endpoint ${missing[0]}`;
 }
 
 /** Each address with the node that it is on. */

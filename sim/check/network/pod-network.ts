@@ -19,11 +19,14 @@ export function createSubnetCheck(report: Report): (changes: readonly Change[]) 
       const { name } = object.metadata;
       const subnet = (object as Node).spec?.podCIDR, before = (previous as Node | null)?.spec?.podCIDR;
       if (before !== undefined && before !== subnet) {
-        report('unique-pod-addresses', `node ${name} lost its subnet ${before} at ${revision}`);
+        report('unique-pod-addresses', `node ${name} lost its pod subnet ${before} at revision ${revision}`);
       }
       if (subnet === undefined) continue;
       const holder = holders.get(subnet) ?? name;
-      if (holder !== name) report('unique-pod-addresses', `${holder} and ${name} both have ${subnet} at ${revision}`);
+      if (holder !== name) {
+        report('unique-pod-addresses',
+          `${holder} and ${name} both have the pod subnet ${subnet} at revision ${revision}`);
+      }
       if (type === 'DELETED') holders.delete(subnet);
       else holders.set(subnet, name);
     }

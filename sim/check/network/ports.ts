@@ -19,7 +19,9 @@ export function misrouted(
     const route = routes.find((each) => each.clusterIP === spec.clusterIP && each.port === port.port
       && each.protocol === (port.protocol ?? 'TCP'));
     const found = route?.backends.map(({ ip, port: to }) => `${ip}:${to}`).sort().join();
-    if (found !== wanted) return `port ${port.port} to ${found ?? 'nothing'}, not to ${wanted || 'nobody'}`;
+    if (found !== wanted) {
+      return `port ${port.port} goes to ${found || 'no endpoint'}; expected ${wanted || 'no endpoint'}`;
+    }
   }
   return null;
 }

@@ -62,7 +62,7 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
       return each.restartPolicy === 'Always' ? !everStarted.has(key) : live.has(key) || !succeeded.has(key);
     });
     if (early === undefined) return;
-    report('init-first', `${id} starts on ${machine} before init container ${early.name} has done its work`);
+    report('init-first', `${id} started on ${machine} before init container ${early.name} had succeeded`);
   }
 
   function checkPace(machine: string, key: string, id: string): void {
@@ -70,7 +70,8 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
     const recent = known?.machine === machine ? known.atMs.filter((atMs) => now - atMs < minuteMs) : [];
     starts.set(key, { machine, atMs: [...recent, now] });
     if (recent.length < startsPerMinuteMax) return;
-    report('backs-off', `${id} is start ${recent.length + 1} of its container on ${machine} within a minute`);
+    report('backs-off', `${id} is start ${recent.length + 1} of its container on ${machine} within a minute; back-off `
+      + `allows at most ${startsPerMinuteMax}`);
   }
 
   function end(machine: string, { id, pod, name }: ContainerFact): boolean {
@@ -91,19 +92,19 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
       const { pod, name, id } = container;
       const key = `${pod.uid}/${name}`, other = live.get(key);
       if (other !== undefined) {
-        report('one-live-container', `${id} starts on ${machine} while ${other.container.id} lives on `
-          + `${other.machine}`);
+        report('one-live-container', `${id} started on ${machine} while ${other.container.id}, an instance of the same `
+          + `container, was running on ${other.machine}`);
         return;
       }
       const home = pods.get(pod.uid);
       if (home !== undefined && home.machine !== machine) {
         report('pod-on-one-node',
-          `${pod.namespace}/${pod.name} starts on ${machine} and lives on ${home.machine}`);
+          `${pod.namespace}/${pod.name} started on ${machine} while it was running on ${home.machine}`);
         return;
       }
       const earlier = ran.get(key), object = podOf(state, container);
       if (object !== null && isOver(object) && !resumed.get(`${machine}/${id}`)?.has(pod.uid)) {
-        report('over-is-final', `${id} starts on ${machine}, and its pod is over: ${object.status?.phase}`);
+        report('over-is-final', `${id} started on ${machine}, although its pod has already ${object.status?.phase}`);
       }
       // Sidecars always restart, and init containers run again in a new sandbox.
       const init = object?.spec.initContainers?.find((each) => each.name === name);
@@ -111,7 +112,7 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
       everStarted.add(key);
       if (earlier !== undefined && object?.spec.restartPolicy === 'Never' && !mayRepeat) {
         report('never-restarted',
-          `${id} starts on ${machine} after ${earlier} ended, and its policy is Never`);
+          `${id} started on ${machine} after ${earlier} had ended, although its restart policy is Never`);
       }
       checkTurn(machine, container, object);
       checkPace(machine, key, id);

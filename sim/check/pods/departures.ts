@@ -42,8 +42,8 @@ export function createDeparturesOracle(
         if (home === null || (seen === null && !isFarewell(command, pod))) continue;
         const nodes = versionsSince(history, objectKey(resources.nodes, '', nodeName), seen ?? revision);
         if (nodes.some((node) => node === null || isOutOfService(node))) continue;
-        report('goes-after-its-containers', `${key} ${pod.metadata.uid} goes at ${revision}, and its `
-          + `containers live on ${home}`);
+        report('goes-after-its-containers', `${key} (${pod.metadata.uid}) was removed at revision ${revision} while `
+          + `its containers were still running on ${home}`);
       }
     },
   };

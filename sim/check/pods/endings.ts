@@ -40,14 +40,17 @@ export function createEndingsOracle(
     if (previous === null || phase === (previous as Pod).status?.phase) return;
     if ((phase !== 'Succeeded' && phase !== 'Failed') || reason !== '') return;
     const codes = containerStatuses.map(({ state }) => state?.terminated?.exitCode);
-    const say = (what: string): void => report('ends-as-told', `${key} has ${phase} at ${revision}: ${what}`);
+    const say = (what: string): void => report('ends-as-told',
+      `${key} was marked ${phase} at revision ${revision}, but ${what}`);
     const isWell = codes.length === pod.spec.containers.length && codes.every((code) => code === 0);
     if (phase === 'Succeeded' && !isWell) {
-      return say(`its containers ended with ${codes.join(', ') || 'nothing'}`);
+      return say(`its containers' exit codes are ${codes.join(', ') || 'missing'}`);
     }
     const { restartPolicy = 'Always' } = pod.spec;
     if (pod.metadata.deletionTimestamp !== undefined || restartPolicy === 'Never') return;
-    if (phase === 'Failed' || restartPolicy === 'Always') say(`its restart policy is ${restartPolicy}`);
+    if (phase === 'Failed' || restartPolicy === 'Always') {
+      say( `its restart policy ${restartPolicy} calls for a restart`);
+    }
   }
 
   function checkStop(
@@ -62,8 +65,9 @@ export function createEndingsOracle(
     // It was shortened just now; or this machine has not heard of it, and ends the container for a reason of
     // its own.
     if (graceMs + preStopMs(stored, name) >= seconds * 1_000 * keptPart) return;
-    report('grace-is-given', `${machine} gives ${id}, container ${name} of ${pod.namespace}/${pod.name}, `
-      + `${Math.round(graceMs)} ms to end, and it may run for ${Math.round(untilMs - nowMs())} ms more`);
+    report('grace-is-given', `${machine} gave container ${name} (${id}) of ${pod.namespace}/${pod.name} only `
+      + `${Math.round(graceMs)} ms to stop, although ${Math.round(untilMs - nowMs())} ms of its grace period were `
+      + 'left');
   }
 
   return {

@@ -63,7 +63,7 @@ export function createEnvironmentOracle(
       const read: Read = (kind, source) => history.objectAt(objectKey(kind, namespace, source), revision);
       if (mismatch(env, wantedBy(spec, read)) === null) return;
     }
-    report('environment-as-told', `${machine} makes ${container} of ${namespace}/${name} ${problem}`);
+    report('environment-as-told', `${machine} created container ${container} of ${namespace}/${name} ${problem}`);
   }
 
   return {
@@ -90,10 +90,10 @@ function mismatch(env: ContainerSpec['env'], wanted: Variables): string | null {
   const given = new Map(env.map((one) => [one.name, one.value]));
   for (const [key, value] of wanted) {
     if (value === null || given.get(key) === value) continue;
-    return `with ${key}=${given.get(key) ?? '(nothing)'}, and it is to be ${value}`;
+    return `with ${key}=${given.get(key) ?? '(unset)'}; expected ${value}`;
   }
   const foreign = [...given.keys()].find((key) => !wanted.has(key) && !ofService.test(key));
-  return foreign === undefined ? null : `with ${foreign}, which nobody has asked for`;
+  return foreign === undefined ? null : `with the variable ${foreign}, which its spec does not set`;
 }
 
 function wantedBy({ envFrom = [], env = [] }: Container, read: Read): Variables {

@@ -28,7 +28,8 @@ export function withIdentityCheck(containers: ContainersOracle, report: Report, 
       const isExcused = (node: string, uid: string): boolean => wasRemoved(node, uid) && !wasFailedOver(uid);
       if (isExcused(elsewhere, other.uid) || isExcused(machine, pod.uid)) continue;
       report('one-pod-per-ordinal',
-        `${pod.name} (${pod.uid}) starts on ${machine} while ${other.uid} runs on ${elsewhere}`);
+        `${pod.name} (${pod.uid}) started on ${machine} while another pod of that name (${other.uid}) was running on `
+        + `${elsewhere}`);
     }
   }
 

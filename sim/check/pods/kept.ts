@@ -49,8 +49,8 @@ export function createKeptOracle(report: Report): KeptOracle {
     if (at === null || end === null || seconds === undefined || ownerReferences.length > 0) return;
     const isDue = at - end >= seconds * 1_000 - roundingMs;
     if (isDue || isNamespaceLeaving(state, splitKey(key).namespace)) return;
-    report('kept-as-told', `${key} has to go at ${revision}, ${(at - end) / 1_000} s after its end, and was `
-      + `to stay for ${seconds} s`);
+    report('kept-as-told', `${key} was deleted at revision ${revision}, ${(at - end) / 1_000} s after it finished; `
+      + `expected it to be kept for ${seconds} s`);
   }
 
   return {
@@ -78,8 +78,8 @@ export function createKeptOracle(report: Report): KeptOracle {
       if (pod?.metadata.uid !== uid || pod.metadata.deletionTimestamp !== undefined || !isDone(pod)) return;
       // A short disk costs a pod its logs, but not before its end is on record.
       if (diskWasShort && ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '')) return;
-      report('kept-as-told', `${machine} removes ${call.id} of ${namespace}/${name}, which is over and still `
-        + 'wanted');
+      report('kept-as-told', `${machine} removed container ${call.id} of the finished pod ${namespace}/${name}, whose `
+        + 'logs should have been kept');
     },
     applied(state, changes) {
       for (const change of changes) {

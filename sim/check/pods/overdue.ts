@@ -64,8 +64,8 @@ export function createOverdueOracle(
         } else if (now > known.untilMs) {
           const { namespace, name } = container.pod, seconds = Math.round((now - known.sinceMs) / 1_000);
           report(late.why === 'unknown' ? 'no-orphans' : 'grace-is-kept',
-            `container ${container.id} of ${namespace}/${name}, which ${says[late.why]}, lives on ${machine} `
-            + `${seconds} s after`);
+            `container ${container.id} of ${namespace}/${name} is still running on ${machine} ${seconds} s after the `
+            + `pod ${says[late.why]}`);
         }
       }
       for (const id of due.keys()) if (!seen.has(id)) due.delete(id);
@@ -73,7 +73,7 @@ export function createOverdueOracle(
   };
 }
 
-const says = { deleted: 'is to go', over: 'is over', unknown: 'nobody knows there' } as const;
+const says = { deleted: 'was deleted', over: 'ended', unknown: 'became unknown to that node' } as const;
 
 /** Why this container has to end, and within which time from when that is known. */
 function lateness(

@@ -34,7 +34,7 @@ export function createProbesOracle(report: Report): ProbesOracle {
     const id = idOf(status);
     const requires = (claim: 'started' | 'ready', what: string, handler: Handler | undefined): void => {
       if (status[claim] !== true || !lacks(passed, id, handler)) return;
-      report('ready-after-probes', `${key} reports ${id} as ${claim}, but its ${what} has never succeeded`);
+      report('ready-after-probes', `${key} reports ${id} as ${claim}, although its ${what} has never succeeded`);
     };
     requires('started', 'postStart hook', lifecycle?.postStart);
     requires('started', 'startup probe', startupProbe);
@@ -46,10 +46,12 @@ export function createProbesOracle(report: Report): ProbesOracle {
     const spec = specOf(pod, name);
     // An HTTP hook is skipped if the pod has lost its address.
     const hook = spec?.lifecycle?.preStop;
-    if (hook?.exec && lacks(begun, id, hook)) report('stops-in-order', `${id} gets SIGTERM before its preStop hook`);
+    if (hook?.exec && lacks(begun, id, hook)) report('stops-in-order', `${id} got SIGTERM before its preStop hook ran`);
     if (spec?.restartPolicy !== 'Always' || pod.metadata.deletionTimestamp === undefined) return;
     const app = pod.status?.containerStatuses?.find((status) => status.state?.running && running.has(idOf(status)));
-    if (app !== undefined) report('stops-in-order', `sidecar ${id} gets SIGTERM while ${app.name} still runs`);
+    if (app !== undefined) {
+      report('stops-in-order', `sidecar ${id} got SIGTERM while container ${app.name} was still running`);
+    }
   }
 
   return {

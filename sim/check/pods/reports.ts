@@ -33,19 +33,19 @@ export function createReportsOracle(report: Report): ReportsOracle {
   function wrongIn({ status }: Pod, { name, state, lastState, containerID = '' }: ContainerStatus): string {
     const known = ran.get(idOf(containerID));
     if (state?.running !== undefined) {
-      if (known === undefined) return `${name} runs, and it was never started`;
+      if (known === undefined) return `${name} is running, but it was never started`;
       // While the kubelet knows of no sandbox, it repeats what it said before.
       const hasPlace = status?.conditions
         ?.some(({ type, status: is }) => type === 'PodReadyToStartContainers' && is === 'True') === true;
       if (hasPlace && !known.ips.includes(status?.podIP ?? '')) {
-        return `its address is ${status?.podIP ?? 'none'}, and ${name} runs at ${known.ips.at(-1)}`;
+        return `its address is ${status?.podIP ?? 'none'}, but ${name} runs at ${known.ips.at(-1)}`;
       }
     }
     for (const end of [state?.terminated, lastState?.terminated]) {
       if (end?.containerID === undefined) continue;
       const codes = ran.get(idOf(end.containerID))?.codes ?? [], isGuess = guesses.includes(end.reason ?? '');
       if (codes.includes(end.exitCode) || (end.exitCode !== 0 && isGuess)) continue;
-      return `${name} ended with ${end.exitCode}, and it ended ${codes.at(-1) ?? 'unseen'}`;
+      return `${name} exited with ${end.exitCode}, but its real exit code is ${codes.at(-1) ?? 'unknown'}`;
     }
     return '';
   }
@@ -63,7 +63,7 @@ export function createReportsOracle(report: Report): ReportsOracle {
         const pod = object as Pod, { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
         for (const each of [...initContainerStatuses, ...containerStatuses]) {
           const wrong = wrongIn(pod, each);
-          if (wrong !== '') report('reported-as-is', `${key} says at ${revision} that ${wrong}`);
+          if (wrong !== '') report('reported-as-is', `${key} reported at revision ${revision} that ${wrong}`);
         }
       }
     },
@@ -82,10 +82,10 @@ export function misreported(
     const pod = get<Pod>(state, objectKey(resources.pods, namespace, name));
     if (!running || pod === null || pod.metadata.uid !== uid || isOver(pod)) continue;
     const { podIP, containerStatuses = [] } = pod.status ?? {};
-    if (podIP !== ip) return `pod ${name} says that it is at ${podIP ?? 'no address'}, and it is at ${ip}`;
+    if (podIP !== ip) return `pod ${name} reports ${podIP ?? 'no address'}; expected its address ${ip}`;
     const dead = containerStatuses.find(({ state: is, containerID = '' }) =>
       is?.running !== undefined && !live.has(idOf(containerID)));
-    if (dead !== undefined) return `pod ${name} says that ${dead.containerID} runs, which has ended`;
+    if (dead !== undefined) return `pod ${name} reports ${dead.containerID} as running, but it has exited`;
   }
   return null;
 }

@@ -70,7 +70,7 @@ export function createConstraintsOracle(report: Report, history: History): Const
         if (seen === null || previous === null || nodeOf(previous as Pod) !== '' || nodeOf(pod) === '') continue;
         const broken = violation(seen, pod);
         if (broken === null) continue;
-        report('placement-constraints', `${key} is bound to ${nodeOf(pod)} at ${revision} despite ${broken}`);
+        report('placement-constraints', `${key} was bound to ${nodeOf(pod)} at revision ${revision} despite ${broken}`);
       }
     },
   };

@@ -26,10 +26,11 @@ export function createPlacementOracle(
         const pod = object as Pod, { nodeName = '' } = pod.spec;
         if (nodeName === '' || ((previous as Pod).spec.nodeName ?? '') !== '') continue;
         const reasons = versionsSince(history, objectKey(resources.nodes, '', nodeName), seen)
-          .map((node) => (node === null ? 'is not there' : closedTo(node as Node, pod)));
+          .map((node) => (node === null ? 'does not exist' : closedTo(node as Node, pod)));
         if (reasons.includes(null)) continue;
         report('placed-where-open',
-          `${key} is placed at ${revision} on ${nodeName}, which ${reasons[0]} since ${seen} or longer`);
+          `${key} was bound at revision ${revision} to ${nodeName}, which ${reasons[0]}, and was ineligible at every `
+          + `revision since ${seen}`);
       }
     },
   };

@@ -43,8 +43,8 @@ export function createPreemptionOracle(report: Report): PreemptionOracle {
         const { nodeName = '', priority = 0 } = (object as Pod).spec;
         const others = [...promised.values()].filter(({ node, until }) => node === nodeName && until > seen);
         if (others.some((other) => other.priority > priority)) continue;
-        report('preempts-lower-only', `${key}, of priority ${priority}, has to go at ${revision}, and nobody `
-          + `of a higher one waits for ${nodeName}`);
+        report('preempts-lower-only', `${key}, of priority ${priority}, was preempted at revision ${revision}, but no `
+          + `pod of higher priority is waiting for ${nodeName}`);
       }
     },
   };

@@ -53,7 +53,7 @@ export function createRoomOracle(
       until === Infinity && promiseOf(pod) === name && priorityOf(pod) > least);
     if (node === null || one === undefined || second !== undefined) return;
     const theft = stolen.get(one.pod.metadata.uid);
-    if (theft !== undefined) report('makes-room-in-need', `${theft}, and now others have to go for it`);
+    if (theft !== undefined) report('makes-room-in-need', `${theft}, so more pods had to be preempted`);
     const gone = new Set(leaving.map(({ metadata }) => metadata.uid));
     const there = (places.taken(state, seen).get(name) ?? []).filter((pod) => !gone.has(pod.metadata.uid)
       && (priorityOf(pod) >= priorityOf(one.pod) || !wasLeaving(seen, pod)));
@@ -62,8 +62,8 @@ export function createRoomOracle(
       .filter((pod) => promiseOf(pod) === name || (tried.get(pod.metadata.uid) ?? 0) > seen);
     const spared = leaving.find((pod) => holds(node, one.pod, [...there, ...coming, pod]));
     if (spared === undefined) return;
-    const text = `${spared.metadata.name} has to leave ${name} for ${one.pod.metadata.name} at `
-      + `${state.revision}, which would fit beside it`;
+    const text = `${spared.metadata.name} was preempted on ${name} for ${one.pod.metadata.name} at revision `
+      + `${state.revision}, although both would fit`;
     if (holds(node, one.pod, [...there, ...others, spared])) report('makes-room-in-need', text);
     const pods = new Set(others.map(({ metadata }) => metadata.uid));
     doubts.push({ text, node: name, pods, sinceMs: nowMs() });
@@ -80,8 +80,8 @@ export function createRoomOracle(
       const lesser = podsOnNode(state, nodeOf(pod))
         .filter((each) => !isOver(each) && priorityOf(each) < matters);
       if (node === null || !takesRoom(node, pod, one, lesser)) continue;
-      stolen.set(uid, `${pod.metadata.name} was placed on ${nodeOf(pod)} at ${state.revision}, where room `
-        + `was being made for ${name}`);
+      stolen.set(uid, `${pod.metadata.name} was bound to ${nodeOf(pod)} at revision ${state.revision}, and took the `
+        + `room that preemption had freed for ${name}`);
     }
   }
 

@@ -42,12 +42,12 @@ function checkFence(
   if (fence === undefined) return;
   const leader = leaderOf(fence);
   if (leader !== id.origin) {
-    report('one-writer-per-fence', `entry ${entry.index} with fence ${fence} comes from ${id.origin}, `
-      + `but ${leader ?? 'nobody'} led in that term`);
+    report('one-writer-per-fence', `entry ${entry.index} has the fence ${fence} and comes from ${id.origin}, but the `
+      + `leader of that term was ${leader ?? 'nobody'}`);
   }
   if (outcome.ok && !duplicate && fence !== entry.term) {
     report('one-writer-per-fence',
-      `entry ${entry.index} of term ${entry.term} counts, but its fence is ${fence}`);
+      `entry ${entry.index} of term ${entry.term} was applied, although its fence is the earlier term ${fence}`);
   }
 }
 
@@ -63,8 +63,8 @@ function checkSwaps(report: Report, { ops }: Command, { outcome, changes, index 
     const { resourceVersion, uid } = change.previous?.metadata ?? {};
     const { revision = resourceVersion, uid: wanted = uid } = expected;
     if (String(revision) === String(resourceVersion) && wanted === uid) continue;
-    report('compare-and-swap', `entry ${index} was to change ${op.key} at ${revision} (${wanted}), and `
-      + `changes it at ${resourceVersion ?? 'no revision'} (${uid ?? 'no object'})`);
+    report('compare-and-swap', `entry ${index} may change ${op.key} only at revision ${revision} (uid ${wanted}), but `
+      + `changed it at ${resourceVersion ?? 'no revision'} (${uid ?? 'no object'})`);
   }
 }
 
@@ -74,7 +74,7 @@ function checkBinding(report: Report, { fence }: Command, { key, object, previou
   const binds = before !== null && (before.spec.nodeName ?? '') === ''
     && ((object as Pod).spec.nodeName ?? '') !== '';
   if (binds && fence === undefined) {
-    report('bound-under-fence', `${key} is placed at ${revision} by a command without a fence`);
+    report('bound-under-fence', `${key} was bound at revision ${revision} by a command without the leader's fence`);
   }
 }
 
@@ -84,13 +84,14 @@ function checkPod(report: Report, state: State, { type, key, object, previous }:
   const { revision } = state;
   if (before !== null && was !== '' && node !== was) {
     report('binding-is-final',
-      `${key} moves from ${was} to ${node === '' ? 'no node' : node} at ${revision}`);
+      `${key} was bound to ${was}, but changed to ${node === '' ? 'no node' : node} at revision ${revision}`);
   }
   if (type === 'DELETED' || node === '') return;
   const returned = before !== null && isOver(before) && !isOver(now);
   if (returned) {
     report('over-is-final',
-      `${key} was ${before.status?.phase} and is ${now.status?.phase ?? 'nothing'} at ${revision}`);
+      `${key} had ${before.status?.phase}, but went back to ${now.status?.phase ?? 'no phase'} at revision `
+      + `${revision}`);
   }
   if (was === '' || returned) checkNode(report, state, node, key);
 }
@@ -102,8 +103,8 @@ function checkNode(report: Report, state: State, name: string, because: ObjectKe
   const there = podsOnNode(state, name).filter((pod) => !isOver(pod)), { cpu } = askedTogether(there);
   const over = (what: string, asked: number, there: number): void => {
     if (asked > there) {
-      report('no-over-commit', `${name} has ${there} ${what}, its pods ask for ${asked} since ${because} `
-        + `at ${state.revision}`);
+      report('no-over-commit', `${name} has ${there} ${what}, but its pods request ${asked} after the change of `
+        + `${because} at revision ${state.revision}`);
     }
   };
   over('millicores', cpu, cpuMilli(has));
@@ -111,12 +112,12 @@ function checkNode(report: Report, state: State, name: string, because: ObjectKe
   const { memory } = askedTogether(there.filter(({ spec }) =>
     !spec.containers.some(({ resizePolicy }) => resizePolicy)));
   over('bytes of memory', memory, memoryBytes(has));
-  over('places for pods', there.length, Number(has['pods'] ?? 0));
+  over('pod slots', there.length, Number(has['pods'] ?? 0));
   const placed = get<Pod>(state, because), other = placed === null ? undefined
     : there.find((pod) => portsClash(placed, pod));
   if (other === undefined) return;
-  report('no-over-commit', `${because} and ${other.metadata.name} ask for one port of ${name} at `
-    + `${state.revision}`);
+  report('no-over-commit',
+    `${because} and ${other.metadata.name} use the same host port on ${name} at revision ${state.revision}`);
 }
 
 /** Millicores and bytes. */

@@ -49,8 +49,8 @@ export function createSpreadOracle(
     const better = nodes.find((node) => kin(node.metadata.name) === 0 && isOpen(seen, node.metadata.name, pod)
       && holds(node, pod, [...taken.get(node.metadata.name) ?? [], ...coming]));
     if (better === undefined) return;
-    report('spreads-out', `${name} is placed on ${nodeOf(pod)} at ${state.revision} beside ${here} of its `
-      + `kind, and ${better.metadata.name} has room and none of them`);
+    report('spreads-out', `${name} was bound to ${nodeOf(pod)} at revision ${state.revision}, beside ${here} other `
+      + `replicas; expected ${better.metadata.name}, which has room and no replica`);
   }
 
   return {

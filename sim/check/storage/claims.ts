@@ -23,11 +23,12 @@ export function checkClaims(report: Report, state: State, changes: readonly Chan
     const held = volumes.filter((volume) => volume.spec.claimRef?.uid === metadata.uid);
     const names = held.map((volume) => volume.metadata.name).join();
     if (status?.phase !== 'Pending' && names !== spec.volumeName) {
-      report('bound-once', `claim ${metadata.name} names volume ${spec.volumeName} at ${state.revision}, `
-        + `but the volumes that name the claim are: ${names || 'none'}`);
+      report('bound-once', `claim ${metadata.name} is bound to volume ${spec.volumeName} at revision `
+        + `${state.revision}, but the volumes bound to the claim are: ${names || 'none'}`);
     }
     if (held.some((volume) => volume.status?.phase === 'Released')) {
-      report('bound-once', `volume ${names} is released at ${state.revision} while claim ${metadata.name} exists`);
+      report('bound-once',
+        `volume ${names} was released at revision ${state.revision}, although its claim ${metadata.name} still exists`);
     }
   }
 }
