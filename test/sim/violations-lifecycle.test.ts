@@ -79,7 +79,7 @@ test('at rest a pod says where it is, and what runs', () => {
     misreported(state, [{ name: 'a', sandboxes: [box(ip)] }], new Set(live));
   assert.is(say('10.0.0.1', 'one'), null);
   assert.match(say('10.0.0.2', 'one') ?? '', /reports 10.0.0.1; expected its address/);
-  assert.match(say('10.0.0.1', 'two') ?? '', /which has ended/);
+  assert.match(say('10.0.0.1', 'two') ?? '', /but it has exited/);
 });
 
 test('environment-as-told: who wins, what a value speaks of, what nobody has asked for', () => {
