@@ -23,6 +23,8 @@ import { checksIn } from '../../cluster/objects/node-checks.ts';
 import type { NodeCheck } from '../../cluster/objects/node-checks.ts';
 import type { Entry, LogEvent, LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
+import { featureLevels } from '../../cluster/release.ts';
+import { levelOf } from '../../cluster/state/level.ts';
 import { encodeFeed } from '../../cluster/wire.ts';
 import type { Consensus, RoleView } from './consensus.ts';
 import type { Core } from '../core/core.ts';
@@ -200,6 +202,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
       furthest: membership.furthest,
       live: () => liveMembers(membership),
       entriesFrom: (first, bytesMax) => consensus.entriesFrom(first, bytesMax),
+      saysPreparing: levelOf(core.state) >= featureLevels.nodeHealth,
       snapshotNow: () => consensus.snapshotNow(),
     };
   }

@@ -23,6 +23,8 @@ type Phase =
   /** Somebody is ahead; perhaps the feed brings it. `mark`: what was applied when the wait began. */
   | { readonly at: 'waiting'; readonly mark: Index }
   | { readonly at: 'pulling'; readonly peer: PeerId; readonly id: number; readonly first: Index }
+  /** That member is encoding a snapshot, and is asked again after a pause. */
+  | { readonly at: 'polling'; readonly peer: PeerId }
   | { readonly at: 'copying'; readonly peer: PeerId; readonly id: number; readonly copy: Copy }
   /** Entries or a snapshot were handed on, and are not applied yet. */
   | { readonly at: 'settling'; readonly peer: PeerId; readonly upTo: Index };
@@ -46,13 +48,15 @@ export interface Repair {
   /** Who failed to help since the last progress. */
   readonly tried: Set<PeerId>;
   guesses: number;
+  /** How often the member that is being asked has said `preparing`. */
+  polls: number;
   readonly served: Served;
 }
 
 export function createRepair(self: PeerId, random: Random): Repair {
   return {
     self, random, phase: { at: 'idle' }, lastId: 0, seen: index(0), seenFrom: null, tried: new Set(),
-    guesses: 0, served: createServed(),
+    guesses: 0, polls: 0, served: createServed(),
   };
 }
 
@@ -77,6 +81,7 @@ function fire(r: Repair, timer: RepairTimer, view: RepairView, nowMs: number, ou
   const { phase } = r;
   switch (timer) {
     case 'repair':
+      if (phase.at === 'polling') return pullFrom(r, phase.peer, view, out);
       if (phase.at !== 'waiting') return;
       if (view.applied > phase.mark) wait(r, view, out);
       else pull(r, view, out);
@@ -102,7 +107,7 @@ function look(r: Repair, view: RepairView, out: RepairEffect[]): void {
   }
   switch (phase.at) {
     case 'idle': return wait(r, view, out);
-    case 'waiting': case 'pulling': return;
+    case 'waiting': case 'pulling': case 'polling': return;
     case 'copying':
       if (view.applied >= phase.copy.meta.index) proceed(r, view, out);
       return;
@@ -149,6 +154,11 @@ function failed(r: Repair, peer: PeerId, view: RepairView, out: RepairEffect[]):
 function pull(r: Repair, view: RepairView, out: RepairEffect[]): void {
   const peer = choose(r, view);
   if (peer === null) return wait(r, view, out);
+  r.polls = 0;
+  pullFrom(r, peer, view, out);
+}
+
+function pullFrom(r: Repair, peer: PeerId, view: RepairView, out: RepairEffect[]): void {
   r.lastId += 1;
   const first = index(view.applied + 1);
   r.phase = { at: 'pulling', peer, id: r.lastId, first };
@@ -183,6 +193,7 @@ function receive(
       return serve(r.served, r.self, from, message, view, nowMs, out);
     case 'range': return onRange(r, from, message, view, out);
     case 'snapshot-chunk': return onChunk(r, from, message, view, out);
+    case 'preparing': return onPreparing(r, from, message.id, view, out);
     case 'nothing':
       if (r.phase.at === 'pulling' && r.phase.peer === from && r.phase.id === message.id) {
         failed(r, from, view, out);
@@ -190,6 +201,15 @@ function receive(
       return;
     default: return unreachable(message);
   }
+}
+
+function onPreparing(r: Repair, from: PeerId, id: number, view: RepairView, out: RepairEffect[]): void {
+  const { phase } = r;
+  if (phase.at !== 'pulling' && phase.at !== 'copying' || phase.peer !== from || phase.id !== id) return;
+  r.polls += 1;
+  if (r.polls > limits.repairPollsMax) return failed(r, from, view, out);
+  r.phase = { at: 'polling', peer: from };
+  out.push({ type: 'disarm', timer: 'repair-timeout' }, { type: 'arm', timer: 'repair', ms: limits.repairPollMs });
 }
 
 type Range = Extract<RepairMessage, { type: 'range' }>;

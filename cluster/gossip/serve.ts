@@ -26,15 +26,21 @@ export function serve(
   out: RepairEffect[],
 ): void {
   const { id } = asked;
+  const startSnapshot = (): void => {
+    const snapshot = freshSnapshot(served, view);
+    if (snapshot !== null) return sendChunk(served, snapshot, to, id, 0, nowMs, out);
+    // Left without an answer, the asker would go from member to member and make each encode the whole state.
+    if (view.saysPreparing === true) out.push({ type: 'send', to, message: { type: 'preparing', id } });
+  };
   if (asked.type === 'pull-snapshot') {
     const kept = served.snapshot;
     if (kept !== null && kept.meta.index === asked.index) {
       return sendChunk(served, kept, to, id, asked.offset, nowMs, out);
     }
-    return sendChunk(served, freshSnapshot(served, view), to, id, 0, nowMs, out);
+    return startSnapshot();
   }
   const range = view.entriesFrom(asked.first, limits.repairBytesMax);
-  if (range === 'compacted') return sendChunk(served, freshSnapshot(served, view), to, id, 0, nowMs, out);
+  if (range === 'compacted') return startSnapshot();
   const last = range.entries.at(-1);
   if (last === undefined) {
     out.push({ type: 'send', to, message: { type: 'nothing', id, applied: view.applied } });
@@ -63,11 +69,9 @@ function freshSnapshot(served: Served, view: RepairView): Snapshot | null {
 }
 
 function sendChunk(
-  served: Served, snapshot: Snapshot | null, to: PeerId, id: number, offset: number, nowMs: number,
+  served: Served, snapshot: Snapshot, to: PeerId, id: number, offset: number, nowMs: number,
   out: RepairEffect[],
 ): void {
-  // The asker tries somebody else after a while, and comes back.
-  if (snapshot === null) return;
   const { meta, data } = snapshot;
   if (offset >= data.length) return;
   if (served.snapshot === null) {

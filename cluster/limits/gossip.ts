@@ -49,6 +49,10 @@ export const gossipLimits = {
   repairGuessesMax: 2,
   /** A snapshot that changes under way is begun again this often before another member is asked. */
   repairRestartsMax: 3,
+  /** How often a member that is encoding a snapshot is asked for it again. */
+  repairPollMs: 200,
+  /** Polls before another member is asked: two minutes, in which the largest state is encoded several times over. */
+  repairPollsMax: 600,
   /** An encoded snapshot that nobody asked for any more is dropped after this. */
   repairSnapshotKeptMs: 30_000,
 } as const;

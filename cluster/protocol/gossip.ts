@@ -97,7 +97,9 @@ export type RepairMessage =
       readonly type: 'snapshot-chunk'; readonly id: number; readonly meta: SnapshotMeta;
       readonly offset: number; readonly total: number; readonly data: Uint8Array;
     }
-  | { readonly type: 'nothing'; readonly id: number; readonly applied: Index };
+  | { readonly type: 'nothing'; readonly id: number; readonly applied: Index }
+  /** The snapshot is being encoded: ask again shortly. From feature level 3 on. */
+  | { readonly type: 'preparing'; readonly id: number };
 
 // ── commit feed ──────────────────────────────────────────────────────────────────────────────────────────
 
@@ -155,6 +157,8 @@ export interface RepairView extends LogView {
   /** Committed entries of the own log: at least one if `first` is committed, else about `bytesMax` bytes. */
   readonly entriesFrom: (first: Index, bytesMax: number) =>
     { readonly entries: readonly Entry[]; readonly prevTerm: Term } | 'compacted';
+  /** Whether every member understands the message `preparing`. */
+  readonly saysPreparing?: boolean;
   /** The state as it is now, encoded: costly, so asked for rarely. */
   /** Null: it is being made; whoever asks again later gets it. */
   readonly snapshotNow: () => { readonly meta: SnapshotMeta; readonly data: Uint8Array } | null;

@@ -17,7 +17,7 @@ const gossipTypes = [
   'ping', 'ack', 'nack', 'ping-request',
 ] as const satisfies readonly GossipMessage['type'][];
 const repairTypes = [
-  'pull', 'range', 'pull-snapshot', 'snapshot-chunk', 'nothing',
+  'pull', 'range', 'pull-snapshot', 'snapshot-chunk', 'nothing', 'preparing',
 ] as const satisfies readonly RepairMessage['type'][];
 
 // ── membership ───────────────────────────────────────────────────────────────────────────────────────────
@@ -99,6 +99,7 @@ export function packRepairMessage(m: RepairMessage): Plain {
     case 'pull-snapshot': return [type, m.id, m.index, m.offset];
     case 'snapshot-chunk': return [type, m.id, packMeta(m.meta), m.offset, m.total, m.data];
     case 'nothing': return [type, m.id, m.applied];
+    case 'preparing': return [type, m.id];
     default: return unreachable(m);
   }
 }
@@ -126,6 +127,7 @@ export function readRepairMessage(fields: Fields): RepairMessage {
       return { type, id, meta, ...readChunk(fields) };
     }
     case 'nothing': return { type, id, applied: fields.index('applied') };
+    case 'preparing': return { type, id };
     default: return unreachable(type);
   }
 }

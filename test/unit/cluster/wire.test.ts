@@ -107,6 +107,7 @@ const samples: readonly PeerMessage[] = [
   { kind: 'repair', message: { type: 'pull-snapshot', id: 1, index: index(5), offset: 262_144 } },
   { kind: 'repair', message: { type: 'snapshot-chunk', id: 1, meta, offset: 0, total: 2, data: bytes(7) } },
   { kind: 'repair', message: { type: 'nothing', id: 1, applied: index(3) } },
+  { kind: 'repair', message: { type: 'preparing', id: 1 } },
   { kind: 'forward', ids, data: [bytes(1), bytes(2, 2), bytes(), bytes(3)] },
   { kind: 'forward', ids: [], data: [] },
   { kind: 'not-appended', ids, reason: 'not the leader', leader: bob },
