@@ -116,6 +116,10 @@ export function createRequestFigures(
       { name: 'apiserver_request_duration_seconds', type: 'histogram', help: 'API request latency, in seconds.',
         samples: counted().filter(({ seconds }) => seconds.count > 0)
           .map(({ labels, seconds }) => ({ labels, value: seconds })) },
+      { name: 'apiserver_request_sli_duration_seconds', type: 'histogram',
+        help: 'API request latency without dry runs and watches, in seconds. Time in webhooks is included.',
+        samples: counted().filter(({ labels, seconds }) => seconds.count > 0 && isObjective(labels))
+          .map((series) => ({ labels: { component: 'apiserver', ...about(series) }, value: series.seconds })) },
       { name: 'apiserver_request_aborts_total', type: 'counter', help: 'Requests aborted by the client.',
         samples: counted().filter(({ aborts }) => aborts > 0)
           .map((series) => ({ labels: about(series), value: series.aborts })) },
@@ -127,6 +131,9 @@ export function createRequestFigures(
     ],
   };
 }
+
+/** Whether Kubernetes' latency objectives cover these requests. */
+const isObjective = ({ dry_run: dryRun, verb }: Labels): boolean => dryRun === '' && verb !== 'WATCH' && verb !== 'CONNECT';
 
 function isKnown({ group, version, resource, subresource }: ResourceAttributes, state: State): boolean {
   const found = registryOf(state).find(group, version, resource);

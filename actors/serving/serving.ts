@@ -15,6 +15,7 @@ import {
 } from '../../cluster/api/access/authenticate.ts';
 import type { TokenRefusal } from '../../cluster/api/access/authenticate.ts';
 import { impersonated } from '../../cluster/api/access/impersonate.ts';
+import { withWatchParameter } from '../../cluster/api/routing/watch-path.ts';
 import { opensStreams } from '../../cluster/api/verbs/streams.ts';
 import { deadlineExceeded, failure, isProblem, problem, problemResponse } from '../../cluster/protocol/status.ts';
 import type {
@@ -335,7 +336,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   return {
     event(event) {
       switch (event.type) {
-        case 'request': return request(event.request);
+        case 'request': return request(withWatchParameter(event.request));
         case 'request-drained':
           parts.proxies.drained(event.id, event.bytes);
           return parts.streams.drained(event.id, event.bytes);

@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
+import { kubeconfigKey } from '../api/http/key-format.ts';
 import type { Document } from 'yaml';
 import { textAt } from '../../cluster/objects/fields.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
@@ -60,7 +61,7 @@ export function findCredentials(flags: ClientFlags): Credentials | null {
       for (const entry of clusters) documents.get(entry.path)?.setIn(['clusters', entry.index, 'cluster', caField], base64(caBundle));
       if (keys !== undefined) {
         documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-certificate-data'], base64(keys.cert));
-        documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-key-data'], base64(keys.key));
+        documents.get(user.path)?.setIn(['users', user.index, 'user', 'client-key-data'], base64(kubeconfigKey(keys.key)));
       }
       for (const [file, document] of documents) replaceFile(realpathSync(file), document.toString({ lineWidth: 0 }));
     },

@@ -5,7 +5,6 @@
 // aggregated APIs say; a kind that is in neither is not announced.
 // Source: Kubernetes, "API discovery" and "API health endpoints"; the types of apidiscovery.k8s.io/v2.
 
-import { limits } from '../../limits.ts';
 import { metricsType } from '../../metrics.ts';
 import type { State } from '../../state/state.ts';
 import { openidPaths } from '../access/oidc.ts';
@@ -15,7 +14,7 @@ import { servedGroups } from '../aggregation/groups.ts';
 import type { ServedGroup, ServedVersion } from '../aggregation/groups.ts';
 import type { Aggregated } from '../resources/apiservices.ts';
 import { isWanted } from '../../protocol/call.ts';
-import { coversJson, inForm, isForPeople, plainJson, plainText, ranked, respond } from '../output/output.ts';
+import { coversJson, inForm, isForPeople, plainJson, ranked, respond } from '../output/output.ts';
 import type { Query } from '../model/query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../protocol/request.ts';
 import type { GroupVersion, Registry } from '../routing/registry.ts';
@@ -23,6 +22,7 @@ import type { Resource } from '../model/resource.ts';
 import { isLocal, reviews } from '../routing/route.ts';
 import { isProblem, methodNotAllowed, notAcceptable } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
+import { health, healthMetrics } from './health.ts';
 import { versionInfo } from '../model/version.ts';
 
 /** The page of this path; null where there is none here. */
@@ -50,6 +50,7 @@ function pageOf(
     case undefined: return json({ paths: allPaths(groups) });
     case 'healthz': case 'livez': case 'readyz': return health(root, parts.slice(1), query, context);
     case 'metrics':
+      if (parts.length === 2 && group === 'slis') return healthMetrics(context);
       return parts.length > 1 || context.metrics === undefined ? null : metricsPage(context.metrics());
     case 'version': return parts.length === 1 ? versionPage() : null;
     case 'api':
@@ -74,8 +75,8 @@ const json = (value: unknown): ApiResponse => respond(200, JSON.stringify(value)
 function allPaths(groups: readonly ServedGroup[]): string[] {
   const versions = groups.flatMap((each) => each.versions).flatMap(({ group, version }) =>
     group === '' ? ['/api', `/api/${version}`] : [`/apis/${group}`, `/apis/${group}/${version}`]);
-  const own = [...openidPaths, '/apis', '/healthz', '/livez', '/metrics', '/openapi/v2', '/openapi/v3',
-    '/readyz', '/version'];
+  const own = [...openidPaths, '/apis', '/healthz', '/livez', '/metrics', '/metrics/slis', '/openapi/v2',
+    '/openapi/v3', '/readyz', '/version'];
   return [...new Set([...versions, ...own])].sort();
 }
 
@@ -239,31 +240,3 @@ const aggregatedReview = ({ name, group, version, kind, verbs, namespaced }: Ann
   scope: namespaced === true ? 'Namespaced' : 'Cluster',
   singularResource: kind.toLowerCase(), verbs,
 });
-
-// ── health ───────────────────────────────────────────────────────────────────────────────────────────────
-
-/** Which checks each page makes. `ping` and `log` hold as long as this answers at all. */
-const checks = {
-  healthz: ['ping', 'log'], livez: ['ping', 'log'], readyz: ['ping', 'log', 'quorum', 'disk', 'engine', 'network', 'dns'],
-} as const;
-
-function health(
-  page: keyof typeof checks, below: readonly string[], query: Query, context: ApiContext,
-): ApiResponse | null {
-  const [single, ...more] = below;
-  const all: readonly string[] = checks[page];
-  if (more.length > 0 || (single !== undefined && !all.includes(single))) return null;
-  const excluded = query.get('exclude') ?? '';
-  const run = (single === undefined ? all : [single]).filter((name) => name !== excluded);
-  const { ready, notReadyReason, findings = [] } = context.peer;
-  // The check of the replicated log is `quorum` here. Kubernetes' `log` is about logging.
-  const reasons = new Map<string, string>(findings.map(({ check, detail }) => [check === 'log' ? 'quorum' : check, detail]));
-  if (!ready) reasons.set('quorum', notReadyReason);
-  const fails = (name: string): boolean => reasons.has(name);
-  const ok = !run.some(fails);
-  if (ok && !query.has('verbose')) return plainText(200, 'ok');
-  const reason = (name: string): string => reasons.get(name)?.slice(0, limits.healthReasonCharsMax) ?? '';
-  const lines = run.map((name) => fails(name) ? `[-]${name} failed: ${reason(name)}` : `[+]${name} ok`);
-  return plainText(ok ? 200 : 500, `${[...lines, `${page} check ${ok ? 'passed' : 'failed'}`].join('\n')}\n`);
-}
-

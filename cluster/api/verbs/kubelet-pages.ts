@@ -1,11 +1,13 @@
 // The kubelet's pages. Clients reach them through nodes/NAME/proxy, or on the kubelet's port. That port turns /PATH
 // into /api/v1/nodes/NAME/PATH, so that RBAC sees the subresources that a kubelet checks, such as nodes/metrics.
 
+import { isReadyNode } from '../../objects/conditions.ts';
 import type { Node } from '../../objects/types.ts';
 import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
 import { methodNotAllowed } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { get, podsOnNode } from '../../state/query.ts';
+import { checkMetrics } from '../discovery/health.ts';
 import type { Writing } from '../model/writing.ts';
 import { plainJson, plainText, respond } from '../output/output.ts';
 import { objectKey } from '../../ids.ts';
@@ -17,6 +19,7 @@ type Page = (asking: Asking, node: Node) => ApiResult | ApiResponse | Problem;
 const pages: ReadonlyMap<string, Page> = new Map<string, Page>([
   ['/healthz', health],
   ['/pods', pods],
+  ['/metrics/slis', (_, node) => checkMetrics([{ type: 'healthz', name: 'ready', passes: isReadyNode(node) }])],
   ...['/metrics', '/metrics/cadvisor', '/metrics/probes', '/metrics/resource', '/stats/summary'].map(fromNode),
 ]);
 
@@ -39,9 +42,8 @@ function fromNode(path: string): [string, Page] {
   return [path, (_, { metadata }) => ({ type: 'kubelet', node: metadata.name, path })];
 }
 
-function health(_: Asking, { metadata, status }: Node): ApiResponse {
-  const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
-  return ready ? plainText(200, 'ok') : plainText(503, `node ${metadata.name} is not ready\n`);
+function health(_: Asking, node: Node): ApiResponse {
+  return isReadyNode(node) ? plainText(200, 'ok') : plainText(503, `node ${node.metadata.name} is not ready\n`);
 }
 
 function pods({ state }: Asking, { metadata }: Node): ApiResponse {

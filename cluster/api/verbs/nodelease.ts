@@ -6,7 +6,7 @@
 // that this peer has heard of it: kubectl describe node and monitoring find what they look for.
 //
 // What always holds: the same Node gives a Lease of the same uid; what somebody stored under its name is
-// shown instead; views are not watched, not written and not deleted, for there is nothing to write to.
+// shown instead; views are not written and not deleted, for there is nothing to write to.
 // Source: Kubernetes, "Leases: Node heartbeats"; pkg/kubelet (NewNodeLeaseController: 40 seconds, the
 // holder's and the Lease's names are the node's, owned by its Node).
 
@@ -14,7 +14,7 @@ import { objectKey } from '../../ids.ts';
 import { hash32, hashText, hexOf } from '../../random.ts';
 import { get, list } from '../../state/query.ts';
 import { placeOf } from '../output/listing.ts';
-import { resources } from '../../objects/objects.ts';
+import { keyOf, resources } from '../../objects/objects.ts';
 import type { ApiContext } from '../../protocol/request.ts';
 import { rfc3339 } from '../../objects/time.ts';
 import type { KubeObject, Lease, Node } from '../../objects/types.ts';
@@ -42,13 +42,43 @@ export function nodeLease({ route, state, context }: Writing): KubeObject | null
 export function withNodeLeases(
   { route, state, context }: Writing, stored: readonly KubeObject[],
 ): readonly KubeObject[] {
-  const { namespace } = route;
-  if (!isOfLeases(route) || (namespace !== '' && namespace !== nodeLeaseNamespace)) return stored;
+  if (!includesNodeLeases(route)) return stored;
   const taken = new Set(stored.map(placeOf));
   const views = list<Node>(state, resources.nodes).filter(hasPeer).map((node) => leaseOf(node, context))
     .filter((lease) => !taken.has(placeOf(lease)));
   return [...stored, ...views].sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
 }
+
+export interface LeaseEvent { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED'; readonly object: KubeObject }
+
+/**
+ * For a watch, which the log tells nothing of views: each call gives what has changed since the one before, as of
+ * that revision. Null if the request is not about these Leases.
+ */
+export function followNodeLeases(writing: Writing): ((revision: number) => readonly LeaseEvent[]) | null {
+  const { route, state } = writing;
+  if (!includesNodeLeases(route)) return null;
+  function views(): Map<string, KubeObject> {
+    const stored = list(state, route.resourceName, nodeLeaseNamespace), real = new Set(stored);
+    return new Map(withNodeLeases(writing, stored).filter((lease) => !real.has(lease))
+      .map((lease) => [lease.metadata.uid, lease]));
+  }
+  let before = views();
+  return (revision) => {
+    const earlier = before, now = before = views();
+    const event = (type: LeaseEvent['type'], lease: KubeObject): LeaseEvent =>
+      ({ type, object: { ...lease, metadata: { ...lease.metadata, resourceVersion: String(revision) } } });
+    // A stored Lease that has taken a view's place must not be deleted from the client's cache.
+    const isStored = (lease: KubeObject): boolean => get(state, keyOf(route.resourceName, lease)) !== null;
+    return [
+      ...[...earlier].flatMap(([uid, lease]) => now.has(uid) || isStored(lease) ? [] : event('DELETED', lease)),
+      ...[...now].flatMap(([uid, lease]) => event(earlier.has(uid) ? 'MODIFIED' : 'ADDED', lease)),
+    ];
+  };
+}
+
+const includesNodeLeases = (route: ResourceRoute): boolean =>
+  isOfLeases(route) && (route.namespace === '' || route.namespace === nodeLeaseNamespace);
 
 /** Without a time of renewal where this peer has not heard of the node since it started. */
 function leaseOf({ metadata }: Node, { beatOf }: ApiContext): Lease {

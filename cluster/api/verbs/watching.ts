@@ -11,6 +11,7 @@ import type { Change } from '../../state/types.ts';
 import { apiVersionOf, objectText } from '../output/output.ts';
 import { flag, wholeNumber } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
+import { followNodeLeases, withNodeLeases } from './nodelease.ts';
 import { filterOf, invalidListOption, onlyField, onlyOf, prefixOf } from './read.ts';
 import type { Filter } from './read.ts';
 import type { ApiResult, Slices } from '../../protocol/request.ts';
@@ -26,7 +27,8 @@ type Line = (type: string, object: KubeObject, nowWallMs: number, lasts?: boolea
 
 const selectors = ['labelSelector', 'fieldSelector'] as const;
 
-export function watchObjects({ route, state, query, form, context }: Writing): ApiResult | Problem {
+export function watchObjects(writing: Writing): ApiResult | Problem {
+  const { route, state, query, form, context } = writing;
   const { resource, resourceName, namespace, name } = route;
   const selected = filterOf(query, resource);
   if (isProblem(selected)) return selected;
@@ -46,8 +48,11 @@ export function watchObjects({ route, state, query, form, context }: Writing): A
   const bookmarks = flag(query, 'allowWatchBookmarks');
   const mark = start === 'marked' && bookmarks ? bookmarkLine(resource, state.revision, form, true) : '';
   const initial = start === 'changes' ? null
-    : existing(list(state, resourceName, namespace), filter, line, context.nowWallMs, mark);
+    : existing(withNodeLeases(writing, list(state, resourceName, namespace)), filter, line, context.nowWallMs, mark);
   const from = start === 'changes' ? asRevision(wanted ?? state.revision) : state.revision;
+  const leaseEvents = followNodeLeases(writing);
+  const leaseLines = (at: number): string => (leaseEvents?.(at) ?? []).filter(({ object }) => filter(object))
+    .map(({ type, object }) => line(type, object, context.nowWallMs, false)).join('');
   const timeoutMs = seconds === null || seconds === 0 ? limits.watchTimeoutMsMin : seconds * 1000;
   return {
     type: 'watch',
@@ -60,7 +65,8 @@ export function watchObjects({ route, state, query, form, context }: Writing): A
       timeoutMs: Math.min(timeoutMs, limits.watchTimeoutMsMax),
       encode: (change, nowWallMs = context.nowWallMs) => encode(change, filter, line, nowWallMs),
       // A client that knows a newer revision than this peer must not be sent back.
-      bookmark: (at) => bookmarks ? bookmarkLine(resource, Math.max(at, from), form, false) : '',
+      bookmark: (at) =>
+        leaseLines(Math.max(at, from)) + (bookmarks ? bookmarkLine(resource, Math.max(at, from), form, false) : ''),
     },
   };
 }

@@ -46,7 +46,7 @@ export function createAnswers(
         if (!one.ended) return;
         exchange.end();
         closed(id);
-      }),
+      }, ended ? limits : watchBounds),
     };
     sliced.set(id, one);
   }
@@ -88,6 +88,9 @@ export function createAnswers(
     },
   };
 }
+
+/** A busy controller may pause in the middle of a watch's initial events. Cut off, it would only start over. */
+const watchBounds = { ...limits, answerSilenceMsMax: limits.answerMsMax };
 
 /** A longer answer goes out as fast as it is taken, and is given up where nobody takes it. */
 const wholeCharsMax = 64 * 1024;

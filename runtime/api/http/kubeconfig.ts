@@ -4,6 +4,7 @@
 import { stringify } from 'yaml';
 import { replaceFile } from '../../host/replace-file.ts';
 import type { KeyPair } from './certificates.ts';
+import { kubeconfigKey } from './key-format.ts';
 
 export interface KubeconfigPeer { readonly name: string; readonly server: string }
 
@@ -19,7 +20,7 @@ export function writeKubeconfig(
     })),
     users: [{
       name: 'admin',
-      user: { 'client-certificate-data': base64(user.cert), 'client-key-data': base64(user.key) },
+      user: { 'client-certificate-data': base64(user.cert), 'client-key-data': base64(kubeconfigKey(user.key)) },
     }],
     contexts: peers.map(({ name }) => ({ name, context: { cluster: name, user: 'admin' } })),
   };
