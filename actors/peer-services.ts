@@ -42,6 +42,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
     isFlapping: replication.isFlapping,
     trace: core.trace,
+    electionTimeoutMs: config.electionTimeoutMs,
     schedulingPolicy: config.schedulingPolicy,
   };
 }

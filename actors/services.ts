@@ -89,6 +89,8 @@ export interface PeerServices {
   /** Whether the member's latest absence followed closely on a brief one. */
   isFlapping?(peer: PeerId): boolean;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
+  /** Set if the operator chose one. */
+  readonly electionTimeoutMs?: number | undefined;
   /** Used while this peer leads. */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
 }

@@ -73,7 +73,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     reviewReadiness,
     start,
     findings: () => agents.flatMap((agent) => agent.finding?.() ?? []),
-    announceStop: notice.announce,
+    announceStop: (done) => fencing.prepareRestart(() => notice.announce(done)),
     shutDown(grace, done) {
       const pods = kubelet.beginShutdown();
       reviewReadiness();

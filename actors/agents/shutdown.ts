@@ -1,9 +1,14 @@
 // Graceful node shutdown: stops the ordinary pods, then the critical ones, before the host goes down.
 // Unlike in Kubernetes, a pod that can restart doesn't fail. It runs again after a reboot, with its data.
+// A pod with a replicated volume does fail, so that its volume is unmounted and its replacement starts at once.
 
 import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
+import { failsOver } from '../../cluster/objects/fencing.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
+import { leaseTermsOf } from '../../cluster/state/fencing.ts';
+import { mobilityOf } from '../../cluster/state/mobility.ts';
 import { podsOnNode } from '../../cluster/state/query.ts';
+import type { State } from '../../cluster/state/state.ts';
 import { isEnded } from '../../cluster/objects/pod-state.ts';
 import type { PeerServices } from '../services.ts';
 import type { PodActor } from './kubelet/pod-actor.ts';
@@ -25,6 +30,9 @@ const terminated: Verdict = {
 export function shutDownPods(
   services: PeerServices, pods: readonly PodActor[], grace: ShutdownGrace, done: () => void,
 ): void {
+  const moving = new Set(pods.map((actor) => actor.pod()).filter((pod) => handsOver(services.state(), pod))
+    .map(({ metadata }) => metadata.uid));
+
   function waitUntil(condition: () => boolean, leftMs: number, next: () => void): void {
     if (condition() || leftMs <= 0) return next();
     const { pollMs } = shutdownLimits;
@@ -34,18 +42,25 @@ export function shutDownPods(
   function stopGroup(group: readonly PodActor[], graceMs: number, next: () => void): void {
     for (const actor of group) {
       const hasRun = actor.context().containers.length > 0;
-      if (actor.pod().spec.restartPolicy === 'Never' && hasRun) actor.evict(terminated, graceMs);
-      else actor.shutDown(graceMs);
+      if (moving.has(actor.pod().metadata.uid) || (actor.pod().spec.restartPolicy === 'Never' && hasRun)) {
+        actor.evict(terminated, graceMs);
+      } else actor.shutDown(graceMs);
     }
-    waitUntil(() => group.every(hasStopped), graceMs + shutdownLimits.killMs, next);
+    const isDone = (actor: PodActor): boolean =>
+      (moving.has(actor.pod().metadata.uid) ? actor.context().volumes === 'unmounted' : hasStopped(actor));
+    waitUntil(() => group.every(isDone), graceMs + shutdownLimits.killMs, next);
   }
 
   const ordinary = pods.filter((actor) => !isCritical(actor.pod()));
   const critical = pods.filter((actor) => isCritical(actor.pod()));
-  const isReported = (): boolean => podsOnNode(services.state(), services.self.name).every(looksStopped);
+  const isReported = (): boolean => podsOnNode(services.state(), services.self.name)
+    .every((pod) => (moving.has(pod.metadata.uid) ? isEnded(pod) : looksStopped(pod)));
   const awaitReports = (): void => waitUntil(isReported, shutdownLimits.reportMs, done);
   stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
 }
+
+const handsOver = (state: State, pod: Pod): boolean =>
+  failsOver(pod) && (leaseTermsOf(state, pod)?.volumes.length ?? 0) > 0 && mobilityOf(state, pod) === 'movable';
 
 function hasStopped(actor: PodActor): boolean {
   const view = actor.view();

@@ -51,6 +51,7 @@ import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createEvictionController } from './node/eviction.ts';
 import { createFencingController } from './node/fencing.ts';
+import type { LeaseAges } from './node/lease-ages.ts';
 import { createNodeActors } from './node/members.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
@@ -120,12 +121,12 @@ const definitions: readonly ControllerDefinition[] = [
   eventController,
 ];
 
-export function createLeaderActors(services: PeerServices, term: Term): LeaderActors {
+export function createLeaderActors(services: PeerServices, term: Term, leaseAges?: LeaseAges): LeaderActors {
   const nodes = createNodeActors(services, term);
   const scheduler = createScheduler(services, term);
   const stateful = [
     createEvictionController(services),
-    createFencingController(services),
+    createFencingController(services, leaseAges),
     createRebalancer(services, scheduler.predict),
     createAutoscalerController(services),
   ];

@@ -5,6 +5,7 @@ import type { Applied } from '../../cluster/state/types.ts';
 import type { PeerServices } from '../services.ts';
 import { createLeaderActors } from './leader.ts';
 import type { LeaderActors, LeaderFigures } from './leader.ts';
+import { createLeaseAges } from './node/lease-ages.ts';
 
 export interface Leadership {
   /** The term in which this peer leads, or null if it doesn't. */
@@ -17,6 +18,7 @@ export interface Leadership {
 
 export function createLeadership(services: PeerServices, changed: (term: Term | null) => void): Leadership {
   let current: { readonly term: Term; readonly actors: LeaderActors } | null = null;
+  const leaseAges = createLeaseAges(() => services.nowMs());
   return {
     lead(term) {
       if (current?.term === term) return;
@@ -26,10 +28,14 @@ export function createLeadership(services: PeerServices, changed: (term: Term | 
         changed(null);
       }
       if (term === null) return;
-      current = { term, actors: createLeaderActors(services, term) };
+      leaseAges.prune(services.state());
+      current = { term, actors: createLeaderActors(services, term, leaseAges) };
       changed(term);
     },
-    applied: (applied) => current?.actors.changes(applied.flatMap(({ changes }) => changes)),
+    applied(applied) {
+      for (const { changes } of applied) leaseAges.changes(changes);
+      current?.actors.changes(applied.flatMap(({ changes }) => changes));
+    },
     liveness: (peer) => current?.actors.liveness(peer),
     figures: () => current?.actors.figures() ?? null,
   };

@@ -5,6 +5,14 @@ export const fencingLimits = {
   leaseSecondsMin: 10,
   /** An hour. A longer lease is more likely a mistaken unit. */
   leaseSecondsMax: 3_600,
+  /** The lease of a pod with a replicated volume. It rides out 6.4 s without a leader, and fails over in under 13 s. */
+  volumeLeaseSeconds: 8,
+  /** That lease grows so that it outlasts `--election-timeout` by this much: time for the election and one commit. */
+  electionMarginMs: 4_000,
+  /** The lease of such a pod while its peer restarts. After a stop for good, it delays the failover by as much. */
+  restartLeaseSeconds: 60,
+  /** A stopping peer waits this long for that lease to commit: enough for an election. Without a quorum it never would. */
+  restartLeaseWaitMs: 4_000,
   /** Leaves at least four fifths of a lease for a peer restart or an election. */
   renewalsPerLease: 5,
   /** Longest time between renewals, so that a pod with a long lease doesn't wait minutes after a failed one. */

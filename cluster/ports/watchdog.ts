@@ -13,11 +13,13 @@ export interface GuardOrder {
   readonly podUid: string;
   /** On this peer's monotonic clock. */
   readonly deadlineMs: number;
-  /** True if a committed renewal backs the deadline. Otherwise it applies only if the pod has none yet. */
+  /** True if a committed renewal backs the deadline. Otherwise it can only bring the pod's deadline forward. */
   readonly renewed: boolean;
   /** Ids to guard in addition to those of earlier orders. The sandboxes must be running. */
   readonly sandboxes: readonly string[];
   readonly containers: readonly string[];
+  /** Handles of the pod's replicated volumes. Their fronts are killed with it, which frees writers that have stalled. */
+  readonly volumes?: readonly string[];
 }
 
 export interface GuardReply {

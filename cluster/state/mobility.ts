@@ -9,14 +9,18 @@ import type { State } from './state.ts';
 
 /** `unknown` while a claim has no volume. */
 export function mobilityOf(state: State, pod: Pod): 'movable' | 'local' | 'unknown' {
-  // The claims of ephemeral volumes are deleted with the pod, so they don't tie its replacement.
+  const volumes = persistentVolumesOf(state, pod);
+  if (volumes.some((volume) => volume !== null && isLocal(volume))) return 'local';
+  return volumes.includes(null) ? 'unknown' : 'movable';
+}
+
+/** Null for a claim without a volume. Leaves out ephemeral volumes, which a replacement doesn't inherit. */
+export function persistentVolumesOf(state: State, pod: Pod): readonly (PersistentVolume | null)[] {
   const names = (pod.spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
-  const volumes = names.map((name) => {
+  return names.map((name) => {
     const claim = get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name));
     return get<PersistentVolume>(state, volumeKey(claim?.spec.volumeName ?? ''));
   });
-  if (volumes.some((volume) => volume !== null && isLocal(volume))) return 'local';
-  return volumes.includes(null) ? 'unknown' : 'movable';
 }
 
 function isLocal(volume: PersistentVolume): boolean {

@@ -17,6 +17,8 @@ export interface WatchdogOptions {
   readonly runtimeDir: string;
   /** The PeerId. */
   readonly owner: string;
+  /** The file that names the front of a replicated volume. */
+  frontRecord?(handle: string): string;
   /** The clock that orders refer to. */
   nowMs(): number;
   deliver(event: HostEvent<'watchdog'>): void;
@@ -34,16 +36,17 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
   const confirm = createLauncher(dir, closed.signal), enforce = createEnforcer(dir);
   let backupTimer: NodeJS.Timeout | undefined;
 
-  async function guard({ podUid, renewed, sandboxes, containers, ...order }: GuardOrder): Promise<void> {
+  async function guard({ podUid, renewed, sandboxes, containers, volumes = [], ...order }: GuardOrder): Promise<void> {
     if (process.platform !== 'linux') throw new Error('fenced failover needs Linux');
     if (processDir === null) sandboxes.forEach(requireKillable);
     // The boot clock is read first, so that a pause between the two readings makes the deadline earlier.
     const orderedMs = bootMs() + (order.deadlineMs - options.nowMs());
     const known = readRecord(dir, podUid);
     if (known === null) removeOldRecords(dir);
-    const deadlineMs = Math.max(known?.deadlineMs ?? orderedMs, renewed ? orderedMs : -Infinity);
+    const deadlineMs = (renewed ? Math.max : Math.min)(known?.deadlineMs ?? orderedMs, orderedMs);
+    const fronts = volumes.flatMap((handle) => options.frontRecord?.(handle) ?? []);
     const ids = bounded([...new Set([...known?.ids ?? [], ...sandboxes, ...containers])], processDir);
-    writeRecord(dir, { podUid, deadlineMs, ids, processDir, writtenMs: bootMs() });
+    writeRecord(dir, { podUid, deadlineMs, ids, processDir, fronts, writtenMs: bootMs() });
     backupTimer ??= setInterval(backUp, fencingLimits.killMarginMs / 2);
     await confirm(bootMs());
   }

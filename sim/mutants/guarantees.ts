@@ -41,7 +41,7 @@ export const guaranteeMutants: readonly Mutant[] = [
     ['actors/leader/node/failover.ts', 'isRestarting(node) ? restartGraceSeconds : 0', '0'],
       { classes: ['roll', 'outage'], users: ['deployer-1', 'deployer-2'], minutes: 3 }),
   mutant('lease-counts-twice', 'runs-under-lease', 'a node lets a fenced pod run for twice its lease',
-    [`${agents}/fencing/holder.ts`, 'extend(sentMs + leaseMs)', 'extend(sentMs + 2 * leaseMs)'],
+    [`${agents}/fencing/holder.ts`, 'extend(sentMs + seconds * 1000,', 'extend(sentMs + seconds * 2000,'],
       { classes: ['outage'], users: ['singleton'] }),
   mutant('prefers-the-opposite', 'preferences-count', 'preferred node affinity repels',
     ['actors/leader/scheduler/node-affinity.ts', '? weight : 0', '? 0 : weight'], calm('planner')),

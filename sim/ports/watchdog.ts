@@ -13,20 +13,26 @@ export interface SimWatchdog {
 }
 
 /** The deadline is in the world's time. */
-interface GuardedPod { deadlineMs: number; readonly ids: Set<string> }
+interface GuardedPod { deadlineMs: number; readonly ids: Set<string>; readonly volumes: readonly string[] }
 
-export function createSimWatchdog(scheduler: SimScheduler, host: () => SimHost, driftPpm: () => number): SimWatchdog {
+export function createSimWatchdog(
+  scheduler: SimScheduler, host: () => SimHost, driftPpm: () => number, killFront: (handle: string) => void = () => {},
+): SimWatchdog {
   const pods = new Map<string, GuardedPod>();
 
-  function enforce({ deadlineMs, ids }: GuardedPod): void {
+  function enforce({ deadlineMs, ids, volumes }: GuardedPod): void {
     if (scheduler.nowMs() < deadlineMs) return;
-    for (const { id, state } of host().inspect().containers) {
+    const { containers, sandboxes } = host().inspect();
+    const wasAlive = containers.some(({ id, state }) => ids.has(id) && state === 'running')
+      || sandboxes.some(({ id, running }) => ids.has(id) && running);
+    for (const { id, state } of containers) {
       if (!ids.has(id)) continue;
       // A start that is still on its way must fail.
       if (state === 'created') host().lose(id);
       else host().exit(id, 137);
     }
     for (const id of ids) host().killSandbox(id);
+    if (wasAlive) for (const handle of volumes) killFront(handle);
   }
 
   return {
@@ -34,9 +40,9 @@ export function createSimWatchdog(scheduler: SimScheduler, host: () => SimHost, 
       guard(op, order) {
         const nowMs = scheduler.nowMs();
         const deadlineMs = nowMs + (order.deadlineMs - clock.nowMs()) / (1 + driftPpm() / 1e6);
-        const pod = pods.get(order.podUid) ?? { deadlineMs, ids: new Set<string>() };
+        const pod = pods.get(order.podUid) ?? { deadlineMs, ids: new Set<string>(), volumes: order.volumes ?? [] };
         pods.set(order.podUid, pod);
-        if (order.renewed) pod.deadlineMs = Math.max(pod.deadlineMs, deadlineMs);
+        pod.deadlineMs = (order.renewed ? Math.max : Math.min)(pod.deadlineMs, deadlineMs);
         for (const id of [...order.sandboxes, ...order.containers]) pod.ids.add(id);
         const { watchdogIntervalMs } = fencingLimits;
         scheduler.at(Math.max(nowMs, pod.deadlineMs) + watchdogIntervalMs, () => enforce(pod));

@@ -1,8 +1,9 @@
 // The real watchdog against real containers. Closing the port stands for the death of the peer.
 
+import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -25,6 +26,7 @@ function withGuardedPod(runtime, body) {
     const owner = randomUUID(), dir = watchdogDir(client.dir, owner), replies = new EventEmitter();
     const port = createWatchdog({
       runtime, runtimeDir: client.dir, owner, nowMs: () => 0, deliver: ({ event }) => replies.emit('reply', event),
+      frontRecord: (handle) => join(client.dir, handle),
     });
     async function guard(order) {
       port.guard('op', { podUid: 'pod', deadlineMs: hourMs, renewed: true, sandboxes: [], containers: [], ...order });
@@ -80,6 +82,26 @@ test('only a renewal moves a deadline, and only the expired pod is killed', () =
     await guard({ podUid: 'other', deadlineMs: 300, containers: [other] });
     await until('the other pod to be killed', async () => !runs(other), patienceMs);
     assert.ok(ids.some(runs));
+  }));
+
+test('the front of a volume dies with a pod that is killed, but not with one that has ended', () =>
+  withGuardedPod('process', async ({ dir, guard, record, killed }) => {
+    const fronts = ['used', 'left'].map((handle) => {
+      const child = spawn('sleep', ['600']), start = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(' ')[21];
+      writeFileSync(join(dir, handle), JSON.stringify({ pid: child.pid, start }));
+      return { child, identity: { pid: child.pid, start } };
+    });
+    try {
+      await guard({ podUid: 'ended', deadlineMs: 0, volumes: ['left'] });
+      const { deadlineMs } = record();
+      await guard({ deadlineMs: 0, renewed: false, volumes: ['unmounted', 'used'] });
+      assert.ok(record().deadlineMs < deadlineMs, 'the lease of a restart can be shortened again');
+      await killed();
+      await until('the front to be killed', async () => !isAlive(fronts[0].identity), patienceMs);
+      assert.ok(isAlive(fronts[1].identity));
+    } finally {
+      for (const { child } of fronts) child.kill();
+    }
   }));
 
 test('a stopped watchdog is replaced, and one that is asked to exit kills its pods first', () =>

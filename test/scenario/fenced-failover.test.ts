@@ -67,6 +67,12 @@ for (const [what, fault] of Object.entries(faults)) {
   }
 }
 
+test('a new leader does not start the wait again', () => {
+  const scene = begin(1);
+  scene.strike(faults['cut off'](1));
+  scene.until('the failover', () => scene.pods()[0]?.metadata.uid !== scene.uid, 22_100);
+});
+
 test('there is no overlap between the slowest node clock and the fastest leader clock', () => {
   const scene = begin(2, { seconds: '30' });
   scene.strike({ kind: 'clock-rate', peer: 1, driftPpm: driftPpmMax, forMs });

@@ -2,9 +2,11 @@
 //
 // The order of steps is what makes it safe. The watchdog guards the pod's containers before the Lease exists, and
 // guards each new container before it starts. A deadline counts from before its renewal was sent.
+// The Lease gets shorter again after a restart only once the watchdog has the earlier deadline.
 
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { leaseSecondsOf } from '../../../cluster/objects/fencing.ts';
+import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { GuardOrder } from '../../../cluster/ports/watchdog.ts';
 import type { Recorder } from '../../recorder.ts';
@@ -16,6 +18,8 @@ export interface LeaseHolder {
   renew(): void;
   /** Starts the container as soon as the lease is valid. */
   start(start: ContainerStart): void;
+  /** Lengthens the lease for a restart of the peer. Calls `done` once the watchdog knows, or the pod is released. */
+  prolong(seconds: number, done: () => void): void;
   /** Stops renewing. The watchdog keeps the last deadline. */
   release(): void;
 }
@@ -26,15 +30,20 @@ export interface ContainerStart {
   done(result: RuntimeResult): void;
 }
 
-export function createLeaseHolder(services: PeerServices, recorder: Recorder, pod: Pod): LeaseHolder {
+export function createLeaseHolder(
+  services: PeerServices, recorder: Recorder, pod: Pod,
+  terms: LeaseTerms = { seconds: leaseSecondsOf(pod) ?? 0, volumes: [] },
+): LeaseHolder {
   const { clock, host } = services, podUid = pod.metadata.uid;
-  const leaseMs = (leaseSecondsOf(pod) ?? 0) * 1000;
+  const leaseMs = terms.seconds * 1000;
   const intervalMs = Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax);
   /** At most one per container, because the kubelet waits for each start. */
   const waiting: ContainerStart[] = [];
   let phase: 'unguarded' | 'adopting' | 'guarded' | 'released' = 'unguarded';
   let deadlineMs = -Infinity;
   let timer: unknown = null;
+  let renewalsInFlight = 0;
+  let restart: { readonly seconds: number; done: (() => void) | null } | null = null;
 
   const isValid = (): boolean => services.nowMs() < deadlineMs;
 
@@ -68,15 +77,20 @@ export function createLeaseHolder(services: PeerServices, recorder: Recorder, po
   }
 
   function sendRenewal(): void {
-    const sentMs = services.nowMs();
-    services.submit([renewalOp(services, pod)], null, (outcome) => {
+    const sentMs = services.nowMs(), seconds = restart?.seconds ?? terms.seconds;
+    renewalsInFlight += 1;
+    services.submit([renewalOp(services, pod, { ...terms, seconds })], null, (outcome) => {
+      renewalsInFlight -= 1;
       if (phase === 'released') return;
-      if (isGranted(services.state(), pod, outcome)) extend(sentMs + leaseMs);
-      else if (!outcome.ok && outcome.refusal.reason === 'Forbidden') fail(outcome.refusal.message);
+      const reason = outcome.ok ? null : outcome.refusal.reason;
+      if (isGranted(services.state(), pod, outcome)) extend(sentMs + seconds * 1000, seconds === restart?.seconds);
+      else if (!outcome.ok && reason === 'Forbidden') fail(outcome.refusal.message);
+      // After an election, only the oldest of the waiting renewals commits, and it has little time left.
+      else if (reason === 'Conflict' && renewalsInFlight === 0) sendRenewal();
     });
   }
 
-  function extend(untilMs: number): void {
+  function extend(untilMs: number, coversRestart: boolean): void {
     if (untilMs <= Math.max(deadlineMs, services.nowMs())) return;
     if (deadlineMs > -Infinity && !isValid()) {
       recorder.event(pod, 'Warning', 'Fenced', 'The pod was killed because its node could not renew its lease in time');
@@ -84,6 +98,7 @@ export function createLeaseHolder(services: PeerServices, recorder: Recorder, po
     deadlineMs = untilMs;
     guard({ deadlineMs, renewed: true, sandboxes: [], containers: [] }, (problem) => {
       if (problem !== null) fail(problem);
+      if (coversRestart) finishProlonging();
     });
     for (const request of waiting.splice(0)) start(request);
   }
@@ -103,7 +118,7 @@ export function createLeaseHolder(services: PeerServices, recorder: Recorder, po
     if (host?.ports.watchdog === undefined) return done('this node has no watchdog');
     const op = host.expect('watchdog', 2 * fencingLimits.watchdogTimeoutMs, (reply) =>
       done(reply === null ? 'the watchdog did not answer' : reply.problem));
-    host.ports.watchdog.guard(op, { podUid, ...order });
+    host.ports.watchdog.guard(op, { podUid, volumes: terms.volumes, ...order });
   }
 
   function fail(problem: string): void {
@@ -111,13 +126,25 @@ export function createLeaseHolder(services: PeerServices, recorder: Recorder, po
     for (const { done } of waiting.splice(0)) done(refusal(problem));
   }
 
+  function finishProlonging(): void {
+    const done = restart?.done;
+    if (restart !== null) restart.done = null;
+    done?.();
+  }
+
   return {
     renew, start,
+    prolong(seconds, done) {
+      if (seconds <= terms.seconds || terms.volumes.length === 0 || restart !== null) return done();
+      restart = { seconds, done };
+      renew();
+    },
     release() {
       phase = 'released';
       deadlineMs = -Infinity;
       if (timer !== null) clock.clearTimeout(timer);
       for (const request of waiting.splice(0)) start(request);
+      finishProlonging();
     },
   };
 }

@@ -1,7 +1,8 @@
 // The write that renews a fenced pod's Lease, and the rule for when it counts.
 
 import { fenceLeaseKey, newFenceLease } from '../../../cluster/objects/fencing.ts';
-import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import type { LeaseTerms } from '../../../cluster/objects/fencing.ts';
+import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import type { Lease, Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -9,12 +10,18 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 
-/** It expects no revision, so that a slow renewal doesn't make the next one conflict. */
-export function renewalOp(services: PeerServices, pod: Pod): Op {
+/**
+ * A lease of fixed length expects no revision, so that a slow renewal doesn't make the next one conflict. That of a
+ * replicated volume must, or a late renewal could replace the longer lease of a restart.
+ */
+export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms): Op {
   const key = fenceLeaseKey(pod.metadata.uid), stored = get<Lease>(services.state(), key);
-  const lease = newFenceLease(pod, { uid: stored?.metadata.uid ?? services.newUid(), nowWallMs: services.wallMs() });
+  const birth = { uid: stored?.metadata.uid ?? services.newUid(), nowWallMs: services.wallMs() };
+  const lease = newFenceLease(pod, birth, terms);
   if (stored === null) return { op: 'create', key, object: lease };
-  return { op: 'update', key, object: { ...lease, metadata: stored.metadata } };
+  const annotations = { ...stored.metadata.annotations, ...lease.metadata.annotations };
+  const object = { ...lease, metadata: { ...stored.metadata, annotations } };
+  return (terms?.volumes.length ?? 0) > 0 ? updateOp(resources.leases, stored, object) : { op: 'update', key, object };
 }
 
 /**

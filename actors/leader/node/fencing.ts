@@ -1,14 +1,14 @@
 // The leader's side of fenced failover: deletes a pod once its node is down and its lease has certainly expired,
-// so that its StatefulSet replaces it. docs/fencing.md has the safety argument.
+// so that its controller replaces it. docs/fencing.md has the safety argument.
 //
-// Time stamps are never read. Each leader measures, on its own monotonic clock, how long a Lease stays unchanged.
+// Time stamps are never read. Each peer measures, on its own monotonic clock, how long a Lease stays unchanged.
 
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { disrupted, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import {
-  alwaysFencedAnnotation, failoverWaitMs, fencedPodAnnotation, fenceLeaseKey, fenceLeaseNamespace, leaseSecondsOf,
-  newFenceLease,
+  alwaysFencedAnnotation, failoverWaitMs, failsOver, fencedPodAnnotation, fenceLeaseKey, fenceLeaseNamespace,
+  leasedVolumesOf, leaseSecondsOf, newFenceLease,
 } from '../../../cluster/objects/fencing.ts';
 import { owningPeer } from '../../../cluster/objects/node-network.ts';
 import { releaseOfNode } from '../../../cluster/objects/node-release.ts';
@@ -17,6 +17,7 @@ import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
 import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { KubeObject, Lease, Node, Pod } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
+import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
@@ -26,34 +27,30 @@ import type { PeerServices } from '../../services.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controllers/controller.ts';
 import { warningOf } from '../controllers/steps.ts';
+import { createLeaseAges } from './lease-ages.ts';
+import type { LeaseAges } from './lease-ages.ts';
 
-export function createFencingController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
-  /** By Lease key: its latest version, and when this leader first saw that. */
-  const observed = new Map<string, { readonly version: string; readonly sinceMs: number }>();
-
-  function unchangedMs(key: string, { metadata: { resourceVersion: version } }: Lease): number {
-    const last = observed.get(key);
-    if (last?.version === version) return services.nowMs() - last.sinceMs;
-    observed.set(key, { version, sinceMs: services.nowMs() });
-    return 0;
-  }
-
+export function createFencingController(
+  services: Pick<PeerServices, 'nowMs'>, ages: LeaseAges = createLeaseAges(() => services.nowMs()),
+): ControllerDefinition {
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     if (splitKey(key as ObjectKey).resource === resources.pods) return leaseForStrandedPod(state, key, context);
     const lease = get<Lease>(state, key as ObjectKey);
-    if (lease === null) {
-      observed.delete(key);
-      return nothing;
+    if (lease === null) return nothing;
+    const pod = podOf(state, lease), holdsVolumes = leasedVolumesOf(lease).length > 0;
+    const seconds = Math.max((pod && leaseSecondsOf(pod)) ?? 0, lease.spec?.leaseDurationSeconds ?? 0);
+    const leftMs = failoverWaitMs(seconds) - ages.unchangedMs(key as ObjectKey, lease);
+    if (pod === null || isEnded(pod) || (leaseSecondsOf(pod) === null && !holdsVolumes)) {
+      // A pod that was deleted by force may still run, so no other node gets its volumes until the lease has expired.
+      const isOver = leftMs <= 0 || !holdsVolumes;
+      return isOver ? { steps: [{ ops: [deleteOp(resources.leases, lease)] }] } : { steps: [], requeueAfterMs: leftMs };
     }
-    const pod = podOf(state, lease);
-    const seconds = pod === null || isEnded(pod) ? null : leaseSecondsOf(pod);
-    if (pod === null || seconds === null) return { steps: [{ ops: [deleteOp(resources.leases, lease)] }] };
-    const leftMs = failoverWaitMs(Math.max(seconds, lease.spec?.leaseDurationSeconds ?? 0)) - unchangedMs(key, lease);
     const node = nodeOf(state, pod);
     // The scheduler could put the replacement right back on a node that still counts as ready.
     if (node !== null && isReadyNode(node)) return nothing;
     // The node may have been rolled back since it took the lease, and run the pod unguarded.
     if (levelOf(state) === featureLevels.initial && releaseOfNode(node) !== null) return nothing;
+    if (node !== null && !isTerminating(pod) && !failsOver(pod)) return nothing;
     return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [failOver(pod, lease, context)] };
   }
 
@@ -66,33 +63,36 @@ const isFenceLease = ({ metadata }: KubeObject): boolean =>
 const nodeOf = (state: State, pod: Pod): Node | null =>
   get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
 
-const keysOfPod = (pod: Pod): readonly string[] =>
-  leaseSecondsOf(pod) === null ? [] : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
+const keysOfPod = (state: State, pod: Pod): readonly string[] =>
+  leaseTermsOf(state, pod) === null ? [] : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
 
 function* allKeys(state: State): Iterable<string> {
   yield* list(state, resources.leases, fenceLeaseNamespace).filter(isFenceLease).map((lease) => keyOf(resources.leases, lease));
   for (const node of list<Node>(state, resources.nodes)) {
-    if (!isReadyNode(node)) yield* podsOnNode(state, node.metadata.name).flatMap(keysOfPod);
+    if (!isReadyNode(node)) yield* podsOnNode(state, node.metadata.name).flatMap((pod) => keysOfPod(state, pod));
   }
 }
 
 function keysOf(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
   if (resource === resources.leases) return isFenceLease(object) ? [key] : [];
-  if (resource === resources.pods) return keysOfPod(object as Pod);
+  if (resource === resources.pods) return keysOfPod(state, object as Pod);
   const isDown = resource === resources.nodes && (type === 'DELETED' || !isReadyNode(object));
-  return isDown ? podsOnNode(state, name).flatMap(keysOfPod) : [];
+  return isDown ? podsOnNode(state, name).flatMap((pod) => keysOfPod(state, pod)) : [];
 }
 
 /** A node may fail before its first renewal. The leader then creates the Lease, which expires like any other. */
 function leaseForStrandedPod(state: State, key: string, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
   const pod = get<Pod>(state, key as ObjectKey);
-  if (pod?.metadata.annotations?.[alwaysFencedAnnotation] === undefined) return nothing;
-  if (leaseSecondsOf(pod) === null || isEnded(pod) || mobilityOf(state, pod) !== 'movable') return nothing;
+  const terms = pod && leaseTermsOf(state, pod);
+  if (pod === null || terms === null) return nothing;
+  // No release without fencing can mount a replicated volume.
+  if (terms.volumes.length === 0 && pod.metadata.annotations?.[alwaysFencedAnnotation] === undefined) return nothing;
+  if (isEnded(pod) || mobilityOf(state, pod) !== 'movable') return nothing;
   const node = nodeOf(state, pod);
   if (node === null || isReadyNode(node) || owningPeer(node) === null) return nothing;
   if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return nothing;
-  return { steps: [{ ops: [createOp(resources.leases, newFenceLease(pod, { uid: newUid(), nowWallMs }))] }] };
+  return { steps: [{ ops: [createOp(resources.leases, newFenceLease(pod, { uid: newUid(), nowWallMs }, terms))] }] };
 }
 
 function podOf(state: State, lease: Lease): Pod | null {

@@ -2,7 +2,7 @@
 
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { send } from '../../host/proc.ts';
-import { blockStart, scanProcesses } from './processes.ts';
+import { blockStart, killRecorded, scanProcesses } from './processes.ts';
 import type { ProcessTable } from './processes.ts';
 import { readRecords } from './records.ts';
 import type { PodRecord } from './records.ts';
@@ -32,9 +32,12 @@ export function createEnforcer(dir: string): (nowMs: number) => boolean {
 }
 
 /** Returns how many processes were still there. */
-function kill({ ids, processDir }: PodRecord, processes: ProcessTable): number {
+function kill({ ids, processDir, fronts = [] }: PodRecord, processes: ProcessTable): number {
   const pids = ids.flatMap((id) => processes(id, processDir));
   for (const pid of pids) send(pid, 'SIGKILL');
+  // A process that waits for a stalled write can't die before the write fails. A pod that has ended by itself has no
+  // processes, so its volumes can still be unmounted, or used by its successor.
+  if (pids.length > 0) for (const front of fronts) killRecorded(front);
   if (processDir !== null) for (const id of ids) blockStart(id, processDir);
   return pids.length;
 }

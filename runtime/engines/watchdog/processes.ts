@@ -2,7 +2,8 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bootId, isAlive, sessionOf } from '../../host/proc.ts';
+import { bootId, isAlive, send, sessionOf } from '../../host/proc.ts';
+import type { ProcessIdentity } from '../../host/proc.ts';
 import { unlessMissing } from './records.ts';
 
 /** Returns the pids of a container or sandbox. */
@@ -54,6 +55,16 @@ export function blockStart(id: string, processDir: string): void {
     writeFileSync(join(processDir, id, 'begun'), '0 0 fenced\n', { flag: 'wx' });
   } catch {
     // It has started or was removed. On a full disk, the shim can't create the file either.
+  }
+}
+
+/** Kills the process whose identity the file holds. */
+export function killRecorded(path: string): void {
+  try {
+    const identity = JSON.parse(readFileSync(path, 'utf8')) as ProcessIdentity;
+    if (isAlive(identity)) send(identity.pid, 'SIGKILL');
+  } catch {
+    // There is no such process yet, or no longer.
   }
 }
 

@@ -20,6 +20,8 @@ export interface PodRecord {
   readonly ids: readonly string[];
   /** Where the process runtime keeps its containers. Null for other runtimes. */
   readonly processDir: string | null;
+  /** The files that name the fronts of its replicated volumes. */
+  readonly fronts?: readonly string[];
 }
 
 export interface Heartbeat {

@@ -3,7 +3,7 @@
 import { resources } from '../../../cluster/objects/objects.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
-import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import type { Lease, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import { isOver, isReady } from '../facts/phases.ts';
 import { firstFinding } from './audit.ts';
@@ -15,15 +15,20 @@ import type { View } from '../facts/view.ts';
 const oracle = 'runs-under-lease';
 /** The watchdog looks ten times a second. */
 const killMs = 300;
+/** The shortest lease of a pod with a replicated volume, and the longest: that of a restart. */
+const volumeLeaseMs = { min: 8_000, max: 60_000 };
+
+interface Renewal { readonly appendedMs: number; readonly committedMs: number; readonly leaseMs: number }
 
 export function auditFencing({ report, nowMs, drift, history }: AuditContext): Audit {
   /** By pod uid: when its Lease's last change was appended, which is after the node read its clock, and committed. */
-  const renewals = new Map<string, { readonly appendedMs: number; readonly committedMs: number }>();
+  const renewals = new Map<string, Renewal>();
   /** The running containers of fenced pods that can move, by id. */
-  const running = new Map<string, { readonly container: ContainerFact; readonly leaseMs: number }>();
+  const running = new Map<string, ContainerFact>();
 
-  function checkLease(container: ContainerFact, leaseMs: number): void {
-    const ageMs = nowMs() - (renewals.get(container.pod.uid)?.appendedMs ?? -Infinity);
+  function checkLease(container: ContainerFact): void {
+    const { appendedMs = -Infinity, leaseMs = 0 } = renewals.get(container.pod.uid) ?? {};
+    const ageMs = nowMs() - appendedMs;
     if (ageMs <= leaseMs / (1 - drift) + killMs) return;
     report(oracle,
       `${container.id} of ${container.pod.name} was still running ${Math.round(ageMs)} ms after its last renewal; its `
@@ -32,21 +37,27 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
 
   return {
     committed(commit) {
-      for (const { type, object: lease } of commit.of(resources.leases)) {
+      for (const { type, object: lease } of commit.of<Lease>(resources.leases)) {
         if (type === 'DELETED' || !nameOf(lease).startsWith('fence-')) continue;
         const uid = nameOf(lease).slice('fence-'.length), key = history.keyOfUid(uid);
         const pod = key === null ? null : history.objectAt(key, history.applied()) as Pod | null;
         // A renewal that arrives after the failover extends nothing.
         if (pod?.metadata.uid !== uid || isOver(pod)) continue;
-        renewals.set(uid, { appendedMs: commit.appendedMs, committedMs: nowMs() });
+        const leaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000, asked = annotatedMsOf(pod);
+        const longestMs = lease.metadata.annotations?.['shoal.dev/fenced-volumes'] ? Math.max(asked, volumeLeaseMs.max) : asked;
+        if (leaseMs < (asked || volumeLeaseMs.min) || leaseMs > longestMs) {
+          report(oracle, `${nameOf(pod)} took a lease of ${leaseMs} ms, which is not what its annotation or volume calls for`);
+        }
+        renewals.set(uid, { appendedMs: commit.appendedMs, committedMs: nowMs(), leaseMs });
         if (isTiedToNode(commit.view, pod)) {
           report(oracle, `${nameOf(pod)} took a fencing lease, although its local volume leaves it nowhere to go`);
         }
       }
       for (const { object: pod, before } of commit.of<Pod>(resources.pods)) {
         if (pod.status?.reason !== 'FencedFailover' || before?.status?.reason === 'FencedFailover') continue;
-        const waitedMs = commit.appendedMs - (renewals.get(pod.metadata.uid)?.committedMs ?? Infinity);
-        const dueMs = (leaseMsOf(pod) * 4 / 3 + 2_000) / (1 + drift) - 1;
+        const { committedMs = Infinity, leaseMs = 0 } = renewals.get(pod.metadata.uid) ?? {};
+        const waitedMs = commit.appendedMs - committedMs;
+        const dueMs = (leaseMs * 4 / 3 + 2_000) / (1 + drift) - 1;
         if (waitedMs < dueMs) {
           report(oracle,
             `${nameOf(pod)} failed over ${Math.round(waitedMs)} ms after its last renewal; expected at least `
@@ -61,11 +72,11 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
     container(node, what, container) {
       if (what !== 'started') return void running.delete(container.id);
       const view = node.view() ?? viewOfState(history.state), pod = podOf(view, container.pod);
-      if (pod === null || leaseMsOf(pod) === 0 || isTiedToNode(view, pod)) return;
-      running.set(container.id, { container, leaseMs: leaseMsOf(pod) });
-      checkLease(container, leaseMsOf(pod));
+      if (pod === null || !isFenced(view, pod) || isTiedToNode(view, pod)) return;
+      running.set(container.id, container);
+      checkLease(container);
     },
-    everySecond() { for (const { container, leaseMs } of running.values()) checkLease(container, leaseMs); },
+    everySecond() { for (const container of running.values()) checkLease(container); },
     unsettled: (view) => firstFinding(oracle, view.list(resources.leases, 'kube-node-lease'), (lease) => {
       const isUsed = view.list<Pod>(resources.pods)
         .some((pod) => nameOf(lease) === `fence-${pod.metadata.uid}` && !isOver(pod));
@@ -75,12 +86,19 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
   };
 }
 
-const leaseMsOf = ({ metadata }: Pod): number =>
+const annotatedMsOf = ({ metadata }: Pod): number =>
   Number(metadata.annotations?.['shoal.dev/fenced-failover-seconds'] ?? 0) * 1_000;
 
-const isTiedToNode = (view: View, { metadata, spec }: Pod): boolean =>
-  (spec.volumes ?? []).some(({ persistentVolumeClaim }) => {
-  const claim = persistentVolumeClaim
-    && view.get<PersistentVolumeClaim>(storage.claims, metadata.namespace, persistentVolumeClaim.claimName);
-  return Boolean(claim && view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName)?.spec.nodeAffinity);
-});
+const volumesOf = (view: View, { metadata, spec }: Pod): readonly PersistentVolume[] =>
+  (spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => {
+    const claim = persistentVolumeClaim
+      && view.get<PersistentVolumeClaim>(storage.claims, metadata.namespace, persistentVolumeClaim.claimName);
+    return (claim && view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName)) ?? [];
+  });
+
+const isReplicated = ({ spec }: PersistentVolume): boolean => spec.csi?.driver === 'replicated.shoal.dev';
+
+const isFenced = (view: View, pod: Pod): boolean => annotatedMsOf(pod) > 0 || volumesOf(view, pod).some(isReplicated);
+
+const isTiedToNode = (view: View, pod: Pod): boolean =>
+  volumesOf(view, pod).some((volume) => volume.spec.nodeAffinity !== undefined && !isReplicated(volume));
