@@ -142,7 +142,7 @@ function answer(
     const body = parseBody(request.body, request.headers['content-type']);
     if (isProblem(body)) return body;
     const { kind, namespace } = found, { user } = request;
-    const review = kind === 'TokenReview' ? reviewToken(body, state, context.nowWallMs)
+    const review = kind === 'TokenReview' ? reviewToken(body, state, context.nowWallMs, request.reviewed)
       : reviewOf({ kind, namespace, user, state }, body, context.nowWallMs);
     return isProblem(review) ? review : respond(201, JSON.stringify(review), form);
   }

@@ -47,6 +47,8 @@ export interface ApiRequest {
   readonly sourceIP?: string;
   /** A bearer token, of one that showed no certificate: the peer finds out whom it stands for. */
   readonly token?: string;
+  /** Of a TokenReview: the user of its token, if an issuer outside the cluster vouches for one. */
+  readonly reviewed?: UserInfo;
 }
 
 export interface ApiResponse {

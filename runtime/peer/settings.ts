@@ -12,6 +12,7 @@ import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import type { StaleReads } from '../../actors/core/core.ts';
 import type { KubeletSettings } from '../../actors/core/kubelet-settings.ts';
+import type { OidcSettings } from '../api/oidc/settings.ts';
 
 export interface Settings extends LogSettings {
   readonly name: string;
@@ -60,6 +61,7 @@ export interface Settings extends LogSettings {
   readonly encryptionKeyFile: string | null;
   /** Absent: this peer takes no scheduled backups. */
   readonly backup?: BackupSettings | undefined;
+  readonly oidc?: OidcSettings | undefined;
   /** Null: no audit log is kept. */
   readonly audit: AuditSettings | null;
   /** The name of a built-in scheduling policy, or the absolute path of a file. */

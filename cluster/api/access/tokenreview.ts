@@ -14,7 +14,7 @@ import type { JsonObject, ParsedBody } from '../../objects/json.ts';
 const schema = schemaOf('io.k8s.api.authentication.v1.TokenReview');
 
 /** The review with its answer. */
-export function reviewToken(body: ParsedBody, state: State, nowWallMs: number): object | Problem {
+export function reviewToken(body: ParsedBody, state: State, nowWallMs: number, verified?: UserInfo): object | Problem {
   const decoded = conform(body, schema, 'TokenReview', 'v1');
   if (isProblem(decoded)) return decoded;
   const { metadata, spec } = decoded.value, asked = isObject(spec) ? spec : {};
@@ -25,7 +25,10 @@ export function reviewToken(body: ParsedBody, state: State, nowWallMs: number): 
   if (isObject(metadata) && (metadata['namespace'] ?? '') !== '') {
     return badRequest(`namespace is not allowed on this type: ${String(metadata['namespace'])}`);
   }
-  const status = statusOf(token, audiencesIn(asked), state, nowWallMs);
+  const audiences = audiencesIn(asked), common = audiences.filter((each) => apiAudiences.includes(each));
+  // An outside issuer's token is meant for the API, and for nothing else.
+  const status = verified === undefined || common.length === 0 ? statusOf(token, audiences, state, nowWallMs)
+    : { authenticated: true, user: shownUser(verified), audiences: common };
   return {
     kind: 'TokenReview', apiVersion: 'authentication.k8s.io/v1',
     metadata: isObject(metadata) ? metadata : {}, spec: asked, status,

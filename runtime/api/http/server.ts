@@ -13,7 +13,7 @@ import { requestId } from '../../../cluster/ids.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
-import type { UserInfo } from '../../../cluster/protocol/request.ts';
+import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import type { ClientsEvent, ClientsPort } from '../../../cluster/ports.ts';
 import type { KeyPair } from './certificates.ts';
 import { createAnswers } from './answers.ts';
@@ -28,6 +28,8 @@ import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
 import { createIdleConnections } from './idle.ts';
 import { tendSession } from './sessions.ts';
+import { signInPath, tokenInReview } from './token-issuer.ts';
+import type { TokenIssuer } from './token-issuer.ts';
 import { isKubeletPath } from '../../../cluster/api/verbs/kubelet-pages.ts';
 
 export interface ServerOptions {
@@ -49,6 +51,17 @@ export interface Clients extends ClientsPort {
   close(): Promise<void>;
 }
 
+/** A request, and who sent it: `known` by a certificate, a `user` of the issuer, or with a `token` for the peer to judge. */
+interface Sender {
+  readonly exchange: Exchange;
+  readonly upgrade: UpgradeExchange | null;
+  readonly path: string;
+  readonly query: string;
+  readonly known: UserInfo | null;
+  readonly token: string | null;
+  readonly user?: UserInfo;
+}
+
 /** Simultaneous connects queue up to here; Node's default of 511 stalls a thousand clients. */
 const backlog = 4_096;
 /** Answered to whoever asks, as an API server does for its load balancer. */
@@ -57,7 +70,9 @@ const wantedHeaders = [
   'accept', 'content-type', 'user-agent', 'accept-encoding', 'if-none-match', 'audit-id',
 ] as const;
 
-export function createClients(deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs): Clients {
+export function createClients(
+  deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs, issuer?: TokenIssuer,
+): Clients {
   const open = new Map<RequestId, Exchange>();
   /** The bearer token of a request, or null if it was authenticated by a certificate. */
   const credentials = new WeakMap<Exchange, string | null>();
@@ -74,6 +89,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
     exchange.onClose(idle.use(exchange.socket));
     const { target, method } = exchange, cut = target.indexOf('?');
     const path = cut < 0 ? target : target.slice(0, cut), query = cut < 0 ? '' : target.slice(cut + 1);
+    if (upgrade === null && issuer !== undefined && path === signInPath) return signIn(exchange, issuer);
     if (upgrade === null && isDashboardPage(method, path)) return serveDashboardPage(exchange, path);
     const known = callers.userOf(exchange.socket);
     const shown = bearerToken(exchange.headers.authorization) ?? upgrade?.token ?? null;
@@ -83,8 +99,24 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       exchange.answer(failure(401, 'Unauthorized', 'Unauthorized'));
       return callers.answered(exchange, 401);
     }
-    const who = { user: known ?? anonymous, ...token === null ? {} : { token } };
-    bodies.read(exchange, callers.isKnown(exchange.socket), (body, error) => {
+    const sender = { exchange, upgrade, path, query, known, token };
+    if (token === null || issuer?.hasIssued(token) !== true) return accept(sender);
+    let isGone = false;
+    exchange.onClose(() => { isGone = true; });
+    // A refused token goes on to the peer, which turns it away and audits that.
+    void issuer.userOf(token).then((user) => isGone || accept(user === null ? sender : { ...sender, token: null, user }));
+  }
+
+  function signIn(exchange: Exchange, { signIn: answer }: TokenIssuer): void {
+    bodies.read(exchange, false, (body, error) => {
+      if (error !== null) exchange.answer(error);
+      else void answer(exchange.method, body).then(exchange.answer);
+    });
+  }
+
+  function accept({ exchange, upgrade, path, query, known, token, user }: Sender): void {
+    const { method } = exchange, who = { user: user ?? known ?? anonymous, ...token === null ? {} : { token } };
+    bodies.read(exchange, user !== undefined || callers.isKnown(exchange.socket), (body, error) => {
       if (error !== null) return exchange.answer(error);
       // The certificate may have been revoked while the body was arriving.
       if (known !== null && callers.userOf(exchange.socket) === null) return exchange.destroy();
@@ -106,7 +138,15 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       }
       const sourceIP = exchange.socket.remoteAddress?.replace(/^::ffff:/, '');
       const from = { received: exchange.headers, ...sourceIP === undefined ? {} : { sourceIP } };
-      deliver({ type: 'request', request: { id, method, path, query, headers, body, ...who, ...from } });
+      handOver({ id, method, path, query, headers, body, ...who, ...from });
+    });
+  }
+
+  function handOver(request: ApiRequest): void {
+    const asked = issuer === undefined ? null : tokenInReview(request, issuer);
+    if (asked === null) return deliver({ type: 'request', request });
+    void issuer?.userOf(asked).then((reviewed) => {
+      if (open.has(request.id)) deliver({ type: 'request', request: reviewed === null ? request : { ...request, reviewed } });
     });
   }
 
@@ -214,6 +254,7 @@ export function createClients(deliver: (event: ClientsEvent) => void, idleMs: nu
       }
     },
     async close() {
+      issuer?.close();
       const closed = servers.map((server) => new Promise<void>((done) => server.close(() => done())));
       for (const socket of connections) socket.destroy();
       await Promise.all(closed);

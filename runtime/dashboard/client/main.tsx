@@ -2,11 +2,12 @@
 
 import { render } from 'preact';
 import { App } from './app.tsx';
-import { redeemLink } from './data/api.ts';
+import { isServedByPeer, redeemLink } from './data/api.ts';
+import { completeSignIn } from './data/provider.ts';
 
 // A link that is pasted into an open tab changes only the fragment.
 addEventListener('hashchange', () => {
   if (location.hash.startsWith('#code=')) location.reload();
 });
-await redeemLink();
+await (isServedByPeer ? completeSignIn() : redeemLink());
 render(<App />, document.body);

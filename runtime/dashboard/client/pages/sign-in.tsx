@@ -1,10 +1,12 @@
 // What a browser sees until it is signed in. The page keeps polling, so it moves on by itself once that succeeds.
 
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { dashboardPath, isServedByPeer, request, setToken } from '../data/api.ts';
 import type { RequestError } from '../data/api.ts';
 import { capitalize } from '../data/format.ts';
+import { findProvider, signInFailure, visitProvider } from '../data/provider.ts';
+import type { Provider } from '../data/provider.ts';
 
 export function SignInPage({ error }: { error: RequestError }): VNode {
   const local = error.reason === 'SignInRequired' ? <NewLink />
@@ -12,7 +14,7 @@ export function SignInPage({ error }: { error: RequestError }): VNode {
   return (
     <main class="sign-in card">
       <h1 class="brand"><img src="icon.svg" alt="" />Sign in to Shoal</h1>
-      {isServedByPeer ? <TokenForm /> : local}
+      {isServedByPeer ? <><ProviderButton /><TokenForm /></> : local}
     </main>
   );
 }
@@ -30,6 +32,24 @@ function NewLink(): VNode {
       </p>
       <button class="primary" onClick={ask}>Print a new link in the terminal</button>
       <p class="muted" role="status">{message}</p>
+    </>
+  );
+}
+
+/** Shows nothing on a peer that has no OpenID provider. */
+function ProviderButton(): VNode {
+  const [provider, setProvider] = useState<Provider | null>(null);
+  const [message, setMessage] = useState(signInFailure);
+  const fail = (error: RequestError): void => setMessage(error.status === 404 ? '' : error.message);
+  useEffect(() => void findProvider().then(setProvider, fail), []);
+  return (
+    <>
+      {provider && (
+        <button class="primary" onClick={() => visitProvider(provider).catch(fail)}>
+          Sign in with {URL.parse(provider.endpoint)?.hostname}
+        </button>
+      )}
+      {message && <p role="alert">{capitalize(message)}</p>}
     </>
   );
 }

@@ -1,0 +1,90 @@
+// Verifies the ID tokens of an OpenID provider. Loaded only by a peer that has --oidc-issuer-url.
+
+import { X509Certificate } from 'node:crypto';
+import { Agent } from 'node:https';
+import { decodeJwt, errors, jwtVerify } from 'jose';
+import type { JWTPayload } from 'jose';
+import { oidcLimits } from '../../../cluster/limits/oidc.ts';
+import type { UserInfo } from '../../../cluster/protocol/request.ts';
+import { readTextFile } from '../../host/text-file.ts';
+import type { TokenIssuer } from '../http/token-issuer.ts';
+import { userOf } from './claims.ts';
+import { watchIssuer } from './issuer.ts';
+import type { OidcSettings } from './settings.ts';
+import { createSignIn } from './sign-in.ts';
+
+/** Throws if a file that the settings name is unusable. The provider itself may be down. */
+export function createAuthenticator(settings: OidcSettings, log: (line: string) => void): TokenIssuer {
+  const { issuerUrl, clientId, caFile, clientSecretFile, signingAlgs = ['RS256'] } = settings;
+  const secret = clientSecretFile === undefined ? null : readTextFile(clientSecretFile).trim();
+  const agent = new Agent({ ...caFile === undefined ? {} : { ca: readAuthorities(caFile) }, proxyEnv: process.env });
+  const issuer = watchIssuer(issuerUrl, agent, log);
+  const loggedAtMs = new Map<string, number>();
+
+  async function claimsOf(token: string): Promise<JWTPayload> {
+    const keys = issuer.current()?.keys;
+    if (keys === undefined) throw new errors.JWKSNoMatchingKey("the provider's keys could not be fetched");
+    const options = {
+      issuer: issuerUrl, audience: clientId, algorithms: [...signingAlgs], requiredClaims: ['exp'],
+      clockTolerance: oidcLimits.clockSkewSeconds,
+    };
+    const { payload } = await jwtVerify(token, keys, options).catch(async (error: unknown) => {
+      if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+      // The token names no key, and the provider is in the middle of a rotation.
+      for await (const key of error) {
+        const verified = await jwtVerify(token, key, options).catch(() => null);
+        if (verified !== null) return verified;
+      }
+      throw new errors.JWSSignatureVerificationFailed();
+    });
+    if ((payload.exp ?? 0) * 1000 <= Date.now()) throw new Error('the token has expired');
+    return payload;
+  }
+
+  async function verify(token: string): Promise<UserInfo> {
+    const claims = await claimsOf(token).catch(async (error: unknown) => {
+      const mayBeNewKey = error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed;
+      if (!mayBeNewKey) throw error;
+      await issuer.refresh();
+      return claimsOf(token);
+    });
+    return userOf(claims, settings);
+  }
+
+  /** The client only gets a 401, so the log is where an administrator learns why. */
+  function explain({ message }: Error): null {
+    const nowMs = performance.now();
+    for (const [each, atMs] of loggedAtMs) if (nowMs - atMs >= oidcLimits.logIntervalMs) loggedAtMs.delete(each);
+    if (loggedAtMs.has(message) || loggedAtMs.size >= reasonsLoggedMax) return null;
+    loggedAtMs.set(message, nowMs);
+    log(`refused an OpenID token: ${JSON.stringify(message.slice(0, 200))}`);
+    return null;
+  }
+
+  return {
+    hasIssued: (token) => issuerOf(token) === issuerUrl,
+    userOf: (token) => verify(token).catch(explain),
+    signIn: createSignIn({ settings, secret, issuer, agent, verify }),
+    close() {
+      issuer.close();
+      agent.destroy();
+    },
+  };
+}
+
+/** Different reasons that are logged in one interval. Some repeat a part of the token, which anyone can vary. */
+const reasonsLoggedMax = 10;
+
+function issuerOf(token: string): string | undefined {
+  try {
+    return decodeJwt(token).iss;
+  } catch {
+    return undefined;
+  }
+}
+
+function readAuthorities(file: string): string[] {
+  const blocks = readTextFile(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  if (blocks.length === 0) throw new Error(`--oidc-ca-file: ${file} holds no certificate in PEM format`);
+  return blocks.map((block) => new X509Certificate(block).toString());
+}

@@ -1,0 +1,62 @@
+// The peer's part in the dashboard's sign-in: the authorization code flow with PKCE (RFC 7636).
+// The browser keeps the verifier. The peer redeems the code, so the provider needs no CORS and a secret stays here.
+
+import type { Agent } from 'node:https';
+import { oidcLimits } from '../../../cluster/limits/oidc.ts';
+import { textAt, textsAt } from '../../../cluster/objects/fields.ts';
+import type { ApiResponse } from '../../../cluster/protocol/request.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import { fetchJson } from './fetch-json.ts';
+import type { Issuer } from './issuer.ts';
+import type { OidcSettings } from './settings.ts';
+
+export interface SignInParts {
+  readonly settings: OidcSettings;
+  readonly secret: string | null;
+  readonly issuer: Issuer;
+  readonly agent: Agent;
+  /** Rejects with the reason if the API would refuse the token. */
+  verify(token: string): Promise<unknown>;
+}
+
+/** Answers a GET with where to sign in, and a POST of `{code, verifier, redirectUri}` with an ID token. */
+export function createSignIn(parts: SignInParts): (method: string, body: Uint8Array | null) => Promise<ApiResponse> {
+  const { settings: { clientId, groupsClaim }, secret, issuer, agent } = parts;
+  let exchanges = 0;
+
+  async function redeem(endpoint: string, asked: unknown): Promise<ApiResponse> {
+    const fields = {
+      grant_type: 'authorization_code', client_id: clientId, code: textAt(asked, 'code'),
+      code_verifier: textAt(asked, 'verifier'), redirect_uri: textAt(asked, 'redirectUri'),
+    };
+    if (Object.values(fields).includes('')) return failure(400, 'BadRequest', 'expected code, verifier and redirectUri');
+    const credentials = btoa(`${encodeURIComponent(clientId)}:${encodeURIComponent(secret ?? '')}`);
+    const form = secret === null ? { fields } : { fields, authorization: `Basic ${credentials}` };
+    const token = textAt(await fetchJson(endpoint, agent, form), 'id_token');
+    await parts.verify(token);
+    return json({ token });
+  }
+
+  return async (method, body) => {
+    if (issuer.current() === null) await issuer.refresh();
+    const document = issuer.current()?.document;
+    if (document === undefined) return failure(503, 'ServiceUnavailable', 'this peer cannot reach the OpenID provider');
+    if (method !== 'POST') {
+      const offered = textsAt(document, 'scopes_supported');
+      const scope = [...new Set(['openid', ...['email', 'profile', groupsClaim].filter((each) => offered.includes(each ?? ''))])];
+      return json({ endpoint: textAt(document, 'authorization_endpoint'), clientId, scope: scope.join(' ') });
+    }
+    if (exchanges >= oidcLimits.exchangesMax) return failure(429, 'TooManyRequests', 'too many sign-ins at once; try again');
+    exchanges += 1;
+    try {
+      return await redeem(textAt(document, 'token_endpoint'), JSON.parse(new TextDecoder().decode(body ?? undefined)));
+    } catch (error) {
+      return failure(400, 'BadRequest', `the sign-in failed: ${(error as Error).message}`);
+    } finally {
+      exchanges -= 1;
+    }
+  };
+}
+
+const json = (value: object): ApiResponse =>
+  ({ status: 200, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body: JSON.stringify(value) });
