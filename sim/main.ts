@@ -12,6 +12,7 @@ import { reportCommand } from './cli/report.ts';
 import { runCommand } from './cli/run.ts';
 import { scaleCommand } from './cli/scale.ts';
 import { schemaCommand } from './cli/schema.ts';
+import { serveCommands } from './cli/serve.ts';
 import { shrinkCommand } from './cli/shrink.ts';
 import { sumCommand } from './cli/sum.ts';
 import { swarmCommand } from './cli/swarm.ts';
@@ -28,6 +29,8 @@ Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or in
 
 Examples
   sim run scenario.yaml --page outage.html            measure your applications under your faults
+  sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm
+  sim test scenario.yaml -- ./operator                look for bugs in an operator
   sim run --seed 7 --peers 5 --minutes 10             test Shoal itself under random faults
   sim swarm --seeds 1..1000 --workers 2 --save-failures failures
   sim replay failures/seed-7.json --trace             repeat a saved run and print every event
@@ -42,7 +45,7 @@ Examples
 for (const out of [process.stdout, process.stderr]) out.on('error', () => process.exit());
 
 const commands = [
-  swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
+  ...serveCommands, swarmCommand, replayCommand, shrinkCommand, reportCommand, checkCommand, campaignCommand, sumCommand,
   mutantsCommand, scaleCommand, schemaCommand, labCommand,
 ];
 add(runCommand(), { isDefault: true });

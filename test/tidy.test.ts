@@ -78,6 +78,7 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
   const wrong = sources.flatMap((source) => source.imports.filter((to) =>
     to.startsWith('.')).flatMap((to) => {
     const target = resolve(source.path, to);
+    if (source.path.startsWith('sim/serve/') && top(target) === 'runtime' && runtimeLevels[target.split('/')[1]] <= 4) return [];
     return arrows[top(source.path)]?.includes(top(target)) ? [] : [`${source.path} imports ${target}`];
   }));
   assert.equal(wrong, []);

@@ -9,6 +9,7 @@ import { loadScenario } from '../scenario/load.ts';
 import { writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';
+import { testDefaults } from './serve.ts';
 
 interface ScenarioFlags extends OutputFlags {
   readonly seed: number | undefined;
@@ -21,6 +22,11 @@ const plainProgressTicks = 10;
 
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const scenario = await loadScenario(file);
+  const wantsMeasures = flags.output !== 'table' || [flags.page, flags.seed, flags.seeds].some((flag) => flag !== undefined);
+  if (scenario.program !== undefined && !wantsMeasures) {
+    console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
+    process.exit(await (await import('./operator-test.ts')).runOperatorTest(file, [], { ...testDefaults, budget: '0' }));
+  }
   const [first, last] = flags.seeds ?? [flags.seed ?? scenario.seed, flags.seed ?? scenario.seed];
   const progress = createProgressLine(process.stderr);
   const failed: number[] = [];

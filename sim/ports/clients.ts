@@ -11,6 +11,8 @@ import type { FlowEnd, FlowInput } from '../../cluster/flow.ts';
 import type { ClientsEvent, ClientsPort } from '../../cluster/ports.ts';
 import { hash32 } from '../../cluster/random.ts';
 import type { SimScheduler } from './heap.ts';
+import { createRelay } from './relay.ts';
+import type { Relay } from './relay.ts';
 
 export type SimRequest = Omit<ApiRequest, 'id' | 'user'>;
 
@@ -34,6 +36,8 @@ export const notTaken = 'connection refused';
 
 export interface SimClients {
   readonly port: ClientsPort;
+  /** For real clients. */
+  readonly relay: Relay;
   send(request: SimRequest, ears: Ears): RequestId;
   /** The user goes away and hears nothing any more. */
   close(id: RequestId): void;
@@ -97,7 +101,7 @@ export function createClients(
     const text = typeof data === 'string' ? data : new TextDecoder().decode(data);
     say(one, (ears) => ears.chunk?.(text));
   }
-  return {
+  const clients: Omit<SimClients, 'relay'> = {
     port: {
       respond(id, response) {
         // All at once: users here are never slow.
@@ -170,8 +174,11 @@ export function createClients(
     },
     stop() {
       stopped = true;
+      relay.breakOff();
       for (const id of [...open.keys()]) finish(id, (ears) => ears.broken('connection reset by peer'));
     },
     waiting: () => [...open.values()].filter((one) => !one.streaming),
   };
+  const relay = createRelay(clients.port, scheduler, deliver);
+  return { ...clients, relay, port: relay.port };
 }

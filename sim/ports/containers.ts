@@ -17,7 +17,7 @@ import type {
 } from '../../cluster/ports.ts';
 import { behaviourOf } from './containers/behaviour.ts';
 import { createSimFlows } from './containers/flows.ts';
-import type { SimFlows } from './containers/flows.ts';
+import type { SimFlows, SimFlowsOptions } from './containers/flows.ts';
 import { createSimLogs } from './containers/logs.ts';
 import type { SimLogs } from './containers/logs.ts';
 import { factOf } from './containers/host.ts';
@@ -63,6 +63,7 @@ export interface SimHostOptions {
   readonly images?: ReadonlyMap<string, number>;
   /** Replace the behaviour that a container's environment describes, and the drawn time of a pull. */
   readonly behaviourOf?: typeof behaviourOf;
+  readonly exec?: SimFlowsOptions['exec'];
   readonly pullMs?: (image: string, cached: boolean) => number;
   /**
    * For oracles: told of what happens to containers, whether or not any peer hears of it. `ip`: the address
@@ -428,6 +429,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
     });
     logs = mine;
     const ownFlows = createSimFlows({
+      exec: options.exec,
       container: (id) => containers.get(id) ?? null,
       inside: (sandbox) => [...containers.values()]
         .filter((each) => each.sandbox === sandbox && each.state === 'running'),

@@ -16,13 +16,14 @@ import { sleep } from '../../sdk/environment.ts';
 import { createChecker } from '../check/checker.ts';
 import type { Checker, Observed } from '../check/checker.ts';
 import { loadPolicy } from '../policy/load.ts';
+import { worldEpochMs } from '../ports/clock.ts';
 import { scalePlan } from '../scale.ts';
 import type { ClusterSpec } from '../scenario/load.ts';
-import type { Machine } from '../world/machine.ts';
+import type { Machine, NodeSetup } from '../world/machine.ts';
 import { createWorld } from '../world/world.ts';
 import type { World } from '../world/world.ts';
 import { createLoop } from './loop.ts';
-import type { Loop } from './loop.ts';
+import type { Loop, PaceFunction } from './loop.ts';
 import { createPrograms } from './programs.ts';
 import type { Programs } from './programs.ts';
 import { createTransport } from './transport.ts';
@@ -60,19 +61,28 @@ export interface Cluster {
   leader(): Machine | undefined;
 }
 
+/** What a cluster needs in order to serve real clients. */
+export interface LiveSetup {
+  readonly pace: PaceFunction;
+  /** The wall time at which the simulation begins. */
+  readonly epochMs: number;
+  readonly config: NodeSetup['config'];
+  readonly host: NodeSetup['host'];
+}
+
 /** Starts the peers, and advances simulated time until `script` is done. */
-export async function withCluster<T>(spec: ClusterSpec, script: (cluster: Cluster) => Promise<T>): Promise<T> {
+export async function withCluster<T>(spec: ClusterSpec, script: (cluster: Cluster) => Promise<T>, live?: LiveSetup): Promise<T> {
   const scheduler = await loadPolicy(spec.scheduler, spec.baseDir);
   try {
-    const cluster = createCluster(spec, scheduler.policy);
+    const cluster = createCluster(spec, scheduler.policy, live);
     for (const { number } of cluster.world.machines) cluster.world.start(number);
-    return await cluster.loop.drive(script(cluster));
+    return await cluster.loop.drive(script(cluster), live?.pace);
   } finally {
     scheduler.close();
   }
 }
 
-function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy): Cluster {
+function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, live: LiveSetup | undefined): Cluster {
   const events = new EventEmitter<ClusterEvents>().setMaxListeners(0);
   const offline = new Map<string, number>();
   let newest = createState();
@@ -85,13 +95,16 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy): C
     after: (ms, work) => world.heap.at(nowMs() + ms, work),
     changed: (pod) => events.emit('containers', pod),
   });
+  const epochMs = live?.epochMs ?? worldEpochMs;
+  const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
   const nodes = spec.nodes.map(({ name, capacity, labels }) =>
-    ({ name, voter: spec.voters.includes(name), config: { capacity, labels, schedulingPolicy }, host: programs.host }));
-  const world: World = createWorld(scalePlan({ seed: spec.seed, peers: nodes.length }), {
+    ({ name, voter: spec.voters.includes(name), config: { capacity, labels, schedulingPolicy, ...live?.config }, host }));
+  const clocks = nodes.map(() => ({ driftPpm: 0, wallSkewMs: epochMs - worldEpochMs }));
+  const world: World = createWorld({ ...scalePlan({ seed: spec.seed, peers: nodes.length }), clocks }, {
     nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)),
     createChecker: () => observer(follow),
   });
-  const loop = createLoop(world);
+  const loop = createLoop(world, epochMs);
   const byName = new Map(world.machines.map((machine) => [machine.name, machine]));
 
   function follow(peer: Observed): void {

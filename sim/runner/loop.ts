@@ -11,14 +11,19 @@ export interface Loop extends Clock {
   wake(): void;
   /** Runs a task beside the main one. If it rejects, `drive` does. */
   spawn(task: Promise<unknown>): void;
-  /** Advances the world until the task settles. It may only await simulated things. */
-  drive<T>(task: Promise<T>): Promise<T>;
+  /** Advances the world until the task settles. Without `pace`, it may only await simulated things. */
+  drive<T>(task: Promise<T>, pace?: PaceFunction): Promise<T>;
 }
+
+/** Waits for the simulation's next turn, and resolves to the simulated time up to which it may run. */
+export type PaceFunction = (nowMs: number) => Promise<number>;
+
+const flatOut: PaceFunction = () => setImmediate(Infinity);
 
 /** Between batches, real timers and signal handlers get their turn. */
 const stepsAtOnceMax = 2_000;
 
-export function createLoop(world: World): Loop {
+export function createLoop(world: World, epochMs: number = worldEpochMs): Loop {
   const { heap } = world;
   let woken = false;
   const errors: unknown[] = [];
@@ -27,7 +32,7 @@ export function createLoop(world: World): Loop {
 
   return {
     wake, spawn,
-    now: () => Math.floor(worldEpochMs + heap.nowMs()),
+    now: () => Math.floor(epochMs + heap.nowMs()),
     after(ms, work) {
       const task = heap.at(heap.nowMs() + ms, () => {
         wake();
@@ -35,15 +40,15 @@ export function createLoop(world: World): Loop {
       });
       return () => heap.cancel(task);
     },
-    async drive(task) {
+    async drive(task, pace = flatOut) {
       let done = false;
       spawn(task.then(() => { done = true; }));
       for (;;) {
-        await setImmediate();
+        const untilMs = await pace(heap.nowMs());
         if (errors.length > 0) throw errors[0];
         if (done) return task;
         woken = false;
-        for (let steps = 0; steps < stepsAtOnceMax && !woken && heap.step(); steps += 1);
+        for (let steps = 0; steps < stepsAtOnceMax && !woken && heap.step(untilMs); steps += 1);
         const crash = world.violation();
         if (crash !== null) throw new Error(`a simulated peer crashed; please report this bug: ${crash.message}`);
       }

@@ -48,6 +48,9 @@ export async function runScenario(source: ScenarioSource, options: RunOptions = 
 export function runLoaded(scenario: Scenario, options: RunOptions): Promise<ScenarioResult> {
   const { seed = scenario.seed } = options;
   if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
+  if (scenario.program !== undefined) {
+    throw new BadInput(`${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``);
+  }
   let stopProgress = (): void => {};
   return withCluster({ ...scenario, seed }, (cluster) => {
     let originMs: number | null = null;

@@ -76,7 +76,7 @@ function allReady(cluster: Cluster): boolean {
 }
 
 /** How long probes and `minReadySeconds` can hold things up without any visible change. */
-function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {
+export function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {
   const probeSeconds = pods.filter((pod) => !isAvailable(cluster, pod))
     .flatMap(({ spec }) => [...spec.initContainers ?? [], ...spec.containers])
     .flatMap(({ startupProbe, readinessProbe }) => [startupProbe ?? {}, readinessProbe ?? {}])

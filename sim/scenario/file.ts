@@ -54,11 +54,13 @@ function readBytes(file: string): Uint8Array {
   }
 }
 
+const required = 'this field is required';
+
 function explain(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'unrecognized_keys') {
     return `unknown field; expected one of ${Object.keys((issue.inst as z.ZodObject).shape).join(', ')}`;
   }
-  if (issue.input === undefined) return 'this field is required';
+  if (issue.input === undefined) return required;
   if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof issue.input !== 'object') {
     return `expected text, but this reads as the ${typeof issue.input} ${String(issue.input)}; put it in quotes`;
   }
@@ -79,5 +81,7 @@ function causesOf(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] | undefi
   if (issue.code !== 'invalid_union') return undefined;
   const near = issue.errors.filter((issues) =>
     !issues.some(({ code, path }) => path.length === 0 && (code === 'invalid_type' || code === 'invalid_value')));
-  return near.length === 1 ? near[0] : undefined;
+  // Among several mappings, the one that lacks no field is the one that was meant.
+  const complete = near.filter((issues) => !issues.some(({ message }) => message === required));
+  return [near, complete].find(({ length }) => length === 1)?.[0];
 }

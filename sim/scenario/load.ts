@@ -23,7 +23,7 @@ import { expandNodes } from './nodes.ts';
 import type { ScenarioNode } from './nodes.ts';
 import { isPodTarget } from './pod-target.ts';
 import { scenarioSchema } from './schema.ts';
-import type { ControllerFaults, Expectation, ImageRule, ScenarioFile, ScenarioInput } from './schema.ts';
+import type { ControllerFaults, ExecRule, Expectation, ImageRule, ScenarioFile, ScenarioInput } from './schema.ts';
 import { loadStep } from './steps.ts';
 import type { Step } from './steps.ts';
 
@@ -41,18 +41,27 @@ export interface ClusterSpec {
 
 export interface HostedController extends ControllerFaults { readonly controller: Controller }
 
+/** A controller that is a program of its own. */
+export interface ProgramSpec {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly dir: string;
+}
+
 export interface Scenario extends ClusterSpec {
   readonly name: string;
   readonly durationMs: number;
   readonly manifests: readonly Manifest[];
   readonly controllers: readonly HostedController[];
+  readonly program?: ProgramSpec | undefined;
+  readonly exec: readonly ExecRule[];
   readonly changes: readonly Step[];
   readonly faults: readonly FaultRule[];
   readonly expect: readonly Expectation[];
   readonly locate: Locate;
 }
 
-type ControllerInput = Omit<NonNullable<ScenarioInput['controllers']>[number], 'module'>
+type ControllerInput = Omit<Extract<NonNullable<ScenarioInput['controllers']>[number], { module: unknown }>, 'module'>
   & { readonly module: string | Controller };
 
 /** A file name, or the same content as an object, whose paths are relative to the working directory. */
@@ -78,15 +87,20 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   const nodes = expandNodes(file.nodes);
   const [mistake] = mistakesIn(file, nodes);
   if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
-  const { name = 'scenario', seed, images, timings, scheduler, faults, expect } = file;
+  const { name = 'scenario', seed, images, timings, scheduler, faults, expect, exec } = file;
+  const program = file.controllers.find((each) => 'program' in each);
   return {
-    name, seed, images, timings, scheduler, faults, expect, nodes, baseDir, locate,
+    name, seed, images, timings, scheduler, faults, expect, exec, nodes, baseDir, locate,
     durationMs: file.duration,
     voters: file.voters ?? defaultVoters(nodes),
     manifests: collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path])),
     changes: file.changes.map((step, i) => loadStep(step, baseDir, (path) => locate(['changes', i, ...path]))),
-    controllers: await Promise.all(file.controllers.map(async ({ module, ...rates }, i) =>
-      ({ ...rates, controller: await loadController(module, baseDir, locate(['controllers', i, 'module'])) }))),
+    program: program && { command: program.program, env: program.env, dir: baseDir },
+    controllers: await Promise.all(file.controllers.flatMap((each, i) => {
+      if ('program' in each) return [];
+      const { module, ...rates } = each;
+      return loadController(module, baseDir, locate(['controllers', i, 'module'])).then((controller) => ({ ...rates, controller }));
+    })),
   };
 }
 
@@ -106,6 +120,8 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
   for (const [i, name] of (file.voters ?? []).entries()) {
     if (!names.has(name)) yield [['voters', i], `there is no node "${name}"`];
   }
+  const [, secondProgram] = file.controllers.flatMap((each, i) => 'program' in each ? [i] : []);
+  if (secondProgram !== undefined) yield [['controllers', secondProgram], 'a scenario runs one program; start several from a script'];
   const tooLate = `the run ends at ${file.duration / 1000}s; raise "duration"`;
   for (const [i, { at = 0 }] of file.changes.entries()) if (at >= file.duration) yield [['changes', i, 'at'], tooLate];
   for (const [i, { action, targets, atMs }] of file.faults.entries()) {

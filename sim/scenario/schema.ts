@@ -26,6 +26,24 @@ const controller = z.strictObject({
   watchDelay: duration.prefault(0).describe('Watch events arrive up to this late.'),
 });
 
+const program = z.strictObject({
+  program: z.array(z.string()).min(1).refine(([file]) => file !== '', 'the first word must name a program')
+    .describe("An operator's command, run in this file's folder. $(KUBECONFIG) stands for the kubeconfig's path."),
+  env: z.record(z.string(), z.string()).default({}).describe('Further environment variables.'),
+});
+
+const controllerOrProgram = z.union([controller, program], {
+  error: ({ input }) => typeof input === 'object' && input !== null && !('module' in input) && !('program' in input)
+    ? 'give "module" or "program"' : undefined,
+});
+
+const execRule = z.strictObject({
+  contains: z.string().default('').describe('Text in the command. The first rule that matches answers it.'),
+  stdout: z.string().default(''),
+  stderr: z.string().default(''),
+  exitCode: z.int().min(0).max(255).default(0),
+});
+
 const appLimits = {
   minReady: count.optional().describe('Ready replicas at every moment.'),
   maxDowntime: duration.optional().describe('Total time with no ready replica.'),
@@ -73,7 +91,8 @@ export const scenarioSchema = z.strictObject({
   images: z.array(imageRule).default([]),
   timings: timings.optional(),
   scheduler: schedulerSchema.optional(),
-  controllers: z.array(controller).default([]),
+  controllers: z.array(controllerOrProgram).default([]),
+  exec: z.array(execRule).default([]).describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
   changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
   faults: z.array(faultRule).default([]),
   expect: z.array(expectation).default([]),
@@ -82,6 +101,7 @@ export const scenarioSchema = z.strictObject({
 export type ScenarioInput = z.input<typeof scenarioSchema>;
 export type ScenarioFile = z.output<typeof scenarioSchema>;
 export type ImageRule = z.output<typeof imageRule>;
+export type ExecRule = z.output<typeof execRule>;
 export type Expectation = z.output<typeof expectation>;
 export type ControllerFaults = Omit<z.output<typeof controller>, 'module'>;
 

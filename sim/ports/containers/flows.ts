@@ -27,7 +27,11 @@ export interface SimFlows {
   count(): number;
 }
 
+export interface ExecResult { readonly stdout: string; readonly stderr: string; readonly exitCode: number }
+
 export interface SimFlowsOptions {
+  /** Answers every command at once, in place of the programs above. */
+  readonly exec?: ((command: readonly string[]) => ExecResult) | undefined;
   readonly container: (id: string) => SimContainer | null;
   /** The running containers of a sandbox. */
   readonly inside: (sandbox: string) => readonly SimContainer[];
@@ -95,6 +99,13 @@ export function createSimFlows(options: SimFlowsOptions): SimFlows {
   }
 
   function begin(flow: Flow, command: readonly string[]): void {
+    if (options.exec !== undefined) {
+      const { stdout, stderr, exitCode } = options.exec(command);
+      say(flow, stdout);
+      say(flow, stderr, 'stderr');
+      flow.end = { type: 'exited', code: exitCode };
+      return;
+    }
     const [program = '', ...words] = command, line = `${words.join(' ')}\n`;
     switch (program) {
       case 'cat': case 'sleep': case 'size': return;

@@ -1,0 +1,96 @@
+// `sim test`: reads the flags, runs the search, and writes what it finds.
+
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, extname, join, resolve } from 'node:path';
+import { BadInput } from '../artefact.ts';
+import { check } from '../scenario/file.ts';
+import { loadScenario } from '../scenario/load.ts';
+import { duration, positiveDuration } from '../scenario/values.ts';
+import { createCredentials } from '../serve/credentials.ts';
+import { junitXml } from '../serve/operator/junit.ts';
+import { planText, readPlan } from '../serve/operator/plan-file.ts';
+import { search } from '../serve/operator/search.ts';
+import type { Finding } from '../serve/operator/search.ts';
+import { stagesOf } from '../serve/operator/stages.ts';
+import { findingText, summaryText } from '../serve/operator/summary.ts';
+import { exitOnSignals } from '../serve/program.ts';
+import { shellWord } from '../serve/shell-word.ts';
+import { bar, createProgressLine, durationText } from './progress.ts';
+import { testDefaults } from './serve.ts';
+
+export interface TestFlags {
+  readonly budget: string;
+  readonly settle: string;
+  readonly repeat: number;
+  readonly ignore: readonly string[];
+  readonly failFast?: boolean;
+  readonly realTime?: boolean;
+  readonly plan?: string;
+  readonly out?: string;
+  readonly junit?: string;
+}
+
+/** Resolves to the exit status. */
+export async function runOperatorTest(file: string, command: readonly string[], flags: TestFlags): Promise<number> {
+  const startedAt = performance.now();
+  const budgetMs = check(flags.budget === '0' ? 0 : flags.budget, duration, () => '--budget');
+  const settleMs = check(flags.settle, positiveDuration, () => '--settle');
+  const scenario = await loadScenario(file), stages = stagesOf(scenario);
+  const program = command.length === 0 ? scenario.program : { command, env: scenario.program?.env ?? {}, dir: '.' };
+  if (program === undefined) {
+    throw new BadInput(`name the operator after "--", as in \`sim test ${file} -- ./operator\`, or as a program in "controllers"`);
+  }
+  const plan = flags.plan === undefined ? null : readPlan(flags.plan, stages);
+  const results = flags.out ?? `${basename(file, extname(file))}-results`;
+  // Repeating a plan must not erase the results that it came from.
+  const out = plan === null ? results : join(results, 'repeat');
+  const junitFile = flags.junit ?? join(out, 'junit.xml');
+  prepareFolder(out, junitFile, flags.plan);
+
+  const temporary = mkdtempSync(join(tmpdir(), 'shoal-sim-'));
+  process.on('exit', () => rmSync(temporary, { recursive: true, force: true }));
+  exitOnSignals();
+  const progress = createProgressLine(process.stderr);
+  const planFileOf = ({ number }: Finding): string => flags.plan ?? join(out, `finding-${number}.plan.json`);
+  const textOf = (finding: Finding): string => findingText(finding, [
+    'shoal', 'sim', 'test', file, ...finding.fault === null ? ['--budget', '0'] : ['--plan', planFileOf(finding)],
+    ...flags.settle === testDefaults.settle ? [] : ['--settle', flags.settle], ...flags.realTime ? ['--real-time'] : [],
+    ...flags.ignore.flatMap((rule) => ['--ignore', rule]), ...command.length === 0 ? [] : ['--', ...command],
+  ].map(shellWord).join(' '));
+
+  const result = await search({
+    scenario, stages, program, credentials: await createCredentials(), kubeconfig: join(temporary, 'kubeconfig'),
+    realTime: flags.realTime === true,
+  }, {
+    budgetMs, settleMs, plan, out, repeat: flags.repeat, ignore: flags.ignore, failFast: flags.failFast === true,
+    onProgress(done, of, doing) {
+      const line = `${durationText(performance.now() - startedAt)}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
+      progress.show(of === 0 ? line : `${bar(done, of)} ${line}`, line);
+    },
+    onFinding(finding) {
+      const { fault, symptom } = finding;
+      if (fault !== null && plan === null) writeFileSync(planFileOf(finding), planText(fault, stages, symptom.headline));
+      progress.end();
+      console.log(`\n${textOf(finding)}`);
+    },
+  }).finally(progress.end);
+  writeFileSync(junitFile, junitXml(scenario.name, result.attempts, textOf));
+  console.log(`${summaryText(result, durationText(performance.now() - startedAt))}\nLogs are in ${out}, and JUnit XML in ${junitFile}.`);
+  return result.findings.length === 0 ? 0 : 1;
+}
+
+/** Removes the files of an earlier test, and no others. */
+function prepareFolder(out: string, junitFile: string, planFile: string | undefined): void {
+  try {
+    for (const folder of [out, dirname(junitFile)]) mkdirSync(folder, { recursive: true });
+    const earlier = readdirSync(out).filter((name) => /^(run-\d{3,}\.log|finding-\d+\.plan\.json)$/.test(name));
+    for (const name of earlier) if (resolve(out, name) !== resolve(planFile ?? '')) rmSync(join(out, name));
+    // If the test is cut short, CI must not find the last one's verdict.
+    writeFileSync(junitFile, '');
+    rmSync(junitFile);
+  } catch (error) {
+    const { code, path = out } = error as NodeJS.ErrnoException;
+    throw new BadInput(`cannot write ${path} (${code}); choose another place with --out or --junit`);
+  }
+}

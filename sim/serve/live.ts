@@ -1,0 +1,57 @@
+// Starts a scenario's cluster for real clients: it has today's date, a CA and token keys, and answers `kubectl exec`.
+
+import { randomUUID } from 'node:crypto';
+import type { FoundingObject } from '../../actors/core/core.ts';
+import { authorityName, peerSecrets } from '../../cluster/api/access/authority.ts';
+import { foundingKeys, tokenKeysResource } from '../../cluster/api/access/keys.ts';
+import { installedDescriptions } from '../../runtime/api/descriptions.ts';
+import { simNetworkConfig } from '../ports/pod-network.ts';
+import { applyManifests } from '../runner/apply.ts';
+import { withCluster } from '../runner/cluster.ts';
+import type { Cluster } from '../runner/cluster.ts';
+import { hostController } from '../runner/controllers.ts';
+import { prepareNodes } from '../runner/setup.ts';
+import type { Scenario } from '../scenario/load.ts';
+import type { Credentials } from './credentials.ts';
+import { createExec } from './exec.ts';
+import { createPace } from './pace.ts';
+import type { Pace } from './pace.ts';
+
+export interface LiveOptions {
+  readonly credentials: Credentials;
+  /** Told of each command run in a pod that no `exec` rule of the scenario matches. */
+  readonly onUnscriptedExec?: (command: string) => void;
+}
+
+/** Calls `script` once the nodes are ready and the manifests applied. Time runs flat out until it starts the pace. */
+export function withLiveCluster<T>(
+  scenario: Scenario, options: LiveOptions, script: (cluster: Cluster, pace: Pace) => Promise<T>,
+): Promise<T> {
+  const pace = createPace(), descriptions = installedDescriptions();
+  // Many charts select Linux nodes.
+  const nodes = scenario.nodes.map((node) =>
+    ({ ...node, labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels } }));
+  return withCluster({ ...scenario, nodes }, async (cluster) => {
+    await prepareNodes(cluster);
+    await applyManifests(cluster, scenario.manifests);
+    for (const controller of scenario.controllers) hostController(cluster, controller, () => {});
+    return script(cluster, pace);
+  }, {
+    pace: pace.next,
+    epochMs: Date.now(),
+    config: { founding: foundingObjects(options.credentials), ...descriptions && { descriptions } },
+    host: { exec: createExec(scenario.exec, options.onUnscriptedExec) },
+  });
+}
+
+function foundingObjects({ authority: { cert, key } }: Credentials): FoundingObject[] {
+  const secret = {
+    apiVersion: 'v1', kind: 'Secret', metadata: { name: authorityName }, type: 'kubernetes.io/tls',
+    data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) },
+  };
+  return [
+    simNetworkConfig,
+    { resource: peerSecrets, object: secret },
+    { resource: tokenKeysResource, object: foundingKeys(randomUUID, Date.now()) },
+  ];
+}

@@ -1,0 +1,95 @@
+// Runs a user's program against a served cluster, and makes sure that none of its processes outlives the simulator.
+
+import { spawn } from 'node:child_process';
+import type { StdioOptions } from 'node:child_process';
+import { constants } from 'node:os';
+import { send } from '../../runtime/host/proc.ts';
+import { BadInput } from '../artefact.ts';
+import type { ProgramSpec } from '../scenario/load.ts';
+import { isRunnable, processTree } from './process-tree.ts';
+
+export interface Program {
+  /** Resolves once it has exited, to its exit status as a shell gives it. Rejects with `BadInput` if it can't start. */
+  readonly exited: Promise<number>;
+  /** Whether any of its threads is working, or waiting for a core or a disk. */
+  isBusy(): boolean;
+  /** Kills it and its children at once. */
+  kill(): void;
+}
+
+const signalBase = 128;
+/** Finding a program's children means reading all of /proc. */
+const treeMs = 500;
+/** With these, client libraries would prefer the cluster that the simulator itself runs in. */
+const inClusterVariables = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'KUBERNETES_MASTER'];
+
+/** Without `onOutput`, the program shares this process's input and output. */
+export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (data: Buffer) => void): Program {
+  const expand = (text: string): string => text.replaceAll('$(KUBECONFIG)', () => kubeconfig);
+  const [file = '', ...args] = spec.command.map(expand);
+  const own = Object.entries(spec.env).map(([name, value]) => [name, expand(value)]);
+  const stdio: StdioOptions = onOutput === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'];
+  const env = { ...environment(kubeconfig), ...Object.fromEntries(own) };
+  const child = spawn(file, args, { cwd: spec.dir, env, stdio, detached: true });
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data: Buffer) => onOutput?.(data));
+  const { pid } = child;
+  // If the simulator is killed, the pipe closes and this shell kills the program's process group.
+  const guard = pid === undefined ? null
+    : spawn('/bin/sh', ['-c', `read line; kill -KILL -${pid}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  guard?.on('error', () => {});
+  let tree: readonly number[] = [], treeAt = -Infinity, isKilled = false;
+
+  function kill(): void {
+    if (pid === undefined || isKilled) return;
+    isKilled = true;
+    process.off('exit', kill);
+    for (const each of [-pid, ...processTree(pid)]) send(each, 'SIGKILL');
+    guard?.kill('SIGKILL');
+  }
+  if (pid !== undefined) process.on('exit', kill);
+
+  return {
+    kill,
+    exited: new Promise((resolve, reject) => {
+      child.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+        const reason = { ENOENT: 'no such program', EACCES: 'it is not executable' }[code ?? ''] ?? message;
+        reject(new BadInput(`cannot start ${file}: ${reason}`));
+      });
+      child.on('exit', (code, signal) => {
+        kill();
+        const done = (): void => resolve(code ?? signalBase + (signal === null ? 0 : constants.signals[signal]));
+        // Its last output is still in the pipes, but a daemon that escaped could hold them open for ever.
+        const timer = setTimeout(done, treeMs);
+        child.on('close', () => {
+          clearTimeout(timer);
+          done();
+        });
+      });
+    }),
+    isBusy() {
+      if (pid === undefined || isKilled) return false;
+      if (performance.now() - treeAt > treeMs) {
+        tree = processTree(pid);
+        treeAt = performance.now();
+      }
+      return tree.some(isRunnable);
+    },
+  };
+}
+
+function environment(kubeconfig: string): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(([name]) => !inClusterVariables.includes(name));
+  const direct = [process.env['NO_PROXY'] ?? process.env['no_proxy'], '127.0.0.1'].filter(Boolean).join(',');
+  return {
+    // Python buffers what it prints to a pipe, and would lose it when it is killed.
+    PYTHONUNBUFFERED: '1', USE_EXISTING_CLUSTER: 'true',
+    ...Object.fromEntries(inherited), KUBECONFIG: kubeconfig, NO_PROXY: direct, no_proxy: direct,
+  };
+}
+
+/** Makes signals run the `exit` handlers, which remove files and kill programs. */
+export function exitOnSignals(statusOf = (signal: number): number => signalBase + signal): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => process.exit(statusOf(constants.signals[signal])));
+  }
+}
