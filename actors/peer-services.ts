@@ -40,6 +40,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     usage: sources.usage,
     traffic: (routes) => core.ports.traffic.apply(routes),
     liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
+    ping: replication.gossip.ask,
     isFlapping: replication.isFlapping,
     trace: core.trace,
     electionTimeoutMs: config.electionTimeoutMs,

@@ -6,6 +6,7 @@ import type { LogDescription } from '../cluster/log/log.ts';
 import type { DiskRecovery, PeerEvent, Ports } from '../cluster/ports.ts';
 import type { State } from '../cluster/state/state.ts';
 import { createAgents } from './agents/agents.ts';
+import { stoppingReason } from './agents/floating-ip/election.ts';
 import { createHostCalls } from './agents/host.ts';
 import { createRuntimeCalls } from './agents/runtime.ts';
 import type { ShutdownGrace } from './agents/shutdown.ts';
@@ -90,6 +91,7 @@ export function createPeer(
     liveness,
     heartbeat(peer) {
       health.heartbeat(peer);
+      agents.floatingIps.heartbeat(peer);
       leadership.liveness(peer);
     },
     progress() {
@@ -98,7 +100,8 @@ export function createPeer(
     },
     node() {
       const reason = config.hostProblem?.() ?? null;
-      return { ...reason === null ? health.readiness() : { ready: false, reason }, ...agents.kubelet.free() };
+      const readiness = reason === null ? health.readiness() : { ready: false, reason };
+      return { ...readiness, ...agents.floatingIps.isStopping() && { reason: stoppingReason }, ...agents.kubelet.free() };
     },
     failed: stop,
   });
@@ -195,12 +198,12 @@ export function createPeer(
     phase: phaseNow,
     retire() {
       if (stopped) return;
-      agents.announceStop(() => replication.retire(() => stop(toldReason)));
+      agents.floatingIps.handOver(() => agents.announceStop(() => replication.retire(() => stop(toldReason))));
       deferrals.drain();
     },
     shutDown(grace) {
       if (stopped) return;
-      agents.shutDown(grace, () => replication.retire(() => stop(toldReason)));
+      agents.floatingIps.handOver(() => agents.shutDown(grace, () => replication.retire(() => stop(toldReason))));
       deferrals.drain();
     },
     stop: (reason = toldReason) => stop(reason),

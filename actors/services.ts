@@ -86,6 +86,8 @@ export interface PeerServices {
   /** What gossip knows of a member; a `stranger` is none by the log: it was taken out, or never let in. */
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null;
     readonly stranger?: boolean };
+  /** Pings a member out of turn, which gives it this peer's latest heartbeat. */
+  ping?(peer: PeerId): void;
   /** Whether the member's latest absence followed closely on a brief one. */
   isFlapping?(peer: PeerId): boolean;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;

@@ -8,6 +8,8 @@ import type { Applied, Change } from '../../cluster/state/types.ts';
 import { createRecorder } from '../recorder.ts';
 import type { PeerServices } from '../services.ts';
 import type { Agent } from './agent.ts';
+import { createFloatingIpAgent } from './floating-ip/agent.ts';
+import type { FloatingIpAgent } from './floating-ip/agent.ts';
 import { createKubelet } from './kubelet/kubelet.ts';
 import type { Kubelet } from './kubelet/kubelet.ts';
 import { agentFactories } from './list.ts';
@@ -22,6 +24,7 @@ export interface Agents {
   /** The rest of the peer queries it for readiness, logs, exec and usage. */
   readonly kubelet: Kubelet;
   readonly paths: Pick<PathAgent, 'report' | 'families'>;
+  readonly floatingIps: Pick<FloatingIpAgent, 'heartbeat' | 'isStopping' | 'handOver'>;
   start(): void;
   /** Starts the agents, or tells them that the state they started on is now current. */
   caughtUp(): void;
@@ -47,8 +50,9 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
   const kubelet = createKubelet(services, recorder, fencing);
   const notice = createRestartNotice(services);
   const paths = createPathAgent(services, () => agents.forEach((agent) => agent.reachability?.()));
+  const floatingIps = createFloatingIpAgent(services, recorder, readinessChanged);
   const others = agentFactories.flatMap((create) => create(services, paths) ?? []);
-  const agents: readonly Agent[] = [kubelet, notice, fencing, paths, ...others];
+  const agents: readonly Agent[] = [kubelet, notice, fencing, paths, ...others, floatingIps];
   let started = false;
   let wasReady: boolean | null = null;
 
@@ -70,6 +74,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
   return {
     kubelet,
     paths,
+    floatingIps,
     reviewReadiness,
     start,
     findings: () => agents.flatMap((agent) => agent.finding?.() ?? []),

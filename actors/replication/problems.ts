@@ -12,7 +12,7 @@ import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'ClockSkew';
+    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
   readonly message: string;
 }
 

@@ -7,6 +7,7 @@ import type { LogDescription } from '../../cluster/log/log.ts';
 import { epochOf } from '../../cluster/log/recover.ts';
 import { failuresSurvived, isQuorate } from '../../cluster/log/voters.ts';
 import type { Core } from '../core/core.ts';
+import type { FloatingIpStatus } from './floating-ip-status.ts';
 import { problemsOf } from './problems.ts';
 import type { Problem } from './problems.ts';
 import { checksIn } from '../../cluster/objects/node-checks.ts';
@@ -54,6 +55,8 @@ export interface PeerStatus {
   readonly problems: readonly Problem[];
   /** Whether this peer probes the pod network. Absent before release 0.3.0. */
   readonly probesPaths?: boolean;
+  /** Absent if the cluster has none. */
+  readonly floatingIPs?: readonly FloatingIpStatus[];
   /** Absent in answers of release 0.1.0. */
   readonly upgrade?: UpgradeStatus;
   /** Null where nobody counts. */

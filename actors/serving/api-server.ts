@@ -5,6 +5,7 @@ import type { Finding } from '../../cluster/objects/node-checks.ts';
 import type { ClientsEvent } from '../../cluster/ports.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import type { PathAgent } from '../agents/paths/agent.ts';
+import { withFloatingIps } from '../replication/floating-ip-status.ts';
 import { withPathProblems } from '../replication/path-problems.ts';
 import type { Kubelet } from '../agents/kubelet/kubelet.ts';
 import type { Callouts } from '../core/callouts.ts';
@@ -71,7 +72,9 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const send = senderOf(core);
   const lives = (peer: PeerId): boolean => membership.has(peer) && replication.gossip.liveness(peer).status !== 'dead';
   const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
-  const status = (): PeerStatus => withPathProblems(replication.status(phase()), core.state, dependencies.paths?.report());
+  const observer = { state: () => core.state, liveness: replication.gossip.liveness, isStale: () => phase() !== 'running' };
+  const status = (): PeerStatus =>
+    withFloatingIps(withPathProblems(replication.status(phase()), core.state, dependencies.paths?.report()), observer);
 
   const streams = createLogStreams(core, {
     send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),

@@ -18,6 +18,9 @@ export interface NetworkConfig {
   readonly loadBalancer: 'nodes' | 'none';
   /** An upper bound on the pods' MTU, as it was written. See `parseMtu`. */
   readonly mtu?: string;
+  /** These two are also kept as they were written. See floating-ip-settings.ts. */
+  readonly virtualIP?: string;
+  readonly loadBalancerRange?: string;
 }
 
 export const defaultNetworkConfig: NetworkConfig = {
@@ -30,10 +33,12 @@ export const networkConfigPath = `/api/v1/namespaces/${metadata.namespace}/confi
 
 export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | null {
   if (stored === null) return null;
-  const { clusterCIDR = '', backend, mtu, loadBalancer } = stored.data ?? {};
+  const { clusterCIDR = '', backend, mtu, loadBalancer, virtualIP = '', loadBalancerRange = '' } = stored.data ?? {};
   return {
     clusterCIDR,
     ...mtu === undefined || mtu === '' ? {} : { mtu },
+    ...virtualIP.trim() === '' ? {} : { virtualIP: virtualIP.trim() },
+    ...loadBalancerRange.trim() === '' ? {} : { loadBalancerRange: loadBalancerRange.trim() },
     backend: backend === 'vxlan' ? 'vxlan' : 'auto',
     loadBalancer: loadBalancer === 'none' ? 'none' : 'nodes',
   };
@@ -56,7 +61,7 @@ export function parseMtu(text: string): number | string {
   return mtu >= mtuMin && mtu <= mtuMax ? mtu : `must be a number of bytes from ${mtuMin} to ${mtuMax}`;
 }
 
-const reservedRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4'];
+export const reservedRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4'];
 
 /** Returns the range for pod addresses, or the reason why `text` can't be one. */
 export function parseClusterCidr(text: string, serviceCidr: string): Subnet | string {

@@ -19,6 +19,8 @@ export interface Claim {
 /** Says why a Service is pending, and marks its status as written by Shoal's load balancer. */
 export const loadBalancerCondition = 'shoal.dev/LoadBalancerReady';
 
+export const excludeFromBalancersLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
 export const nameOfPort = ({ port, protocol }: ServicePort): string => portName(port, protocol);
 
 export function nodePortClaims({ spec: { ports = [], healthCheckNodePort } }: Service): readonly Claim[] {

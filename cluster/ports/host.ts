@@ -2,6 +2,7 @@
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
 import type { DnsEvent, DnsPort } from './dns.ts';
+import type { FloatingIpPort, FloatingIpReply } from './floating-ip.ts';
 import type { PathsPort, PathsReply } from './paths.ts';
 import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
@@ -19,6 +20,7 @@ export interface HostContract<Port, Event> {
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
+  readonly floatingIp: HostContract<FloatingIpPort, FloatingIpReply>;
   readonly paths: HostContract<PathsPort, PathsReply>;
   readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;

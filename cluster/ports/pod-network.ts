@@ -30,6 +30,8 @@ export interface NetworkPlan {
   readonly access?: NetworkAccess;
   /** The ranges of pods and cluster IPs. */
   readonly internalRanges?: readonly Subnet[];
+  /** The floating addresses of load balancers. Absent unless the cluster has a range for them. */
+  readonly balancerIPs?: readonly string[];
   /** By a node's address and then by port, such as `22/TCP`: who uses it, so that no Service may. */
   readonly portsInUse?: ReadonlyMap<string, ReadonlyMap<string, string>>;
 }

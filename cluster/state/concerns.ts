@@ -4,6 +4,7 @@
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
 // a kubelet nor a routing table need look at.
 
+import { floatingIps } from '../objects/floating-ip.ts';
 import { networkPolicies } from '../objects/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
 import { tokenKeysResource } from '../objects/service-account.ts';
@@ -28,6 +29,8 @@ export interface Concerns {
   readonly tokenKeys?: boolean;
   /** A NetworkPolicy changed, or a namespace that one may select. */
   readonly networkPolicies?: boolean;
+  /** The record of a floating address changed. */
+  readonly floatingIps?: boolean;
 }
 
 export const nobody: Concerns = {
@@ -37,7 +40,7 @@ export const nobody: Concerns = {
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
-  networkPolicies, resources.namespaces,
+  networkPolicies, resources.namespaces, floatingIps,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {
@@ -46,7 +49,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
   const references = new Set<string>(), services = new Set<ObjectKey>();
   const volumes: string[] = [];
   let tokenKeys = false;
-  let policies = false;
+  let policies = false, floating = false;
   for (const change of changes) {
     const { resource, namespace, name } = splitKey(change.key);
     switch (resource) {
@@ -63,6 +66,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       case resources.serviceAccounts: case storage.claims:
       case resources.configMaps: case resources.secrets: references.add(namespace); break;
       case networkPolicies: case resources.namespaces: policies = true; break;
+      case floatingIps: floating = true; break;
       case resources.services: services.add(change.key); break;
       case resources.endpointSlices:
         for (const slice of [change.object, change.previous]) {
@@ -73,7 +77,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       default:
     }
   }
-  return { pods, nodes, references, services, volumes, tokenKeys, networkPolicies: policies };
+  return { pods, nodes, references, services, volumes, tokenKeys, networkPolicies: policies, floatingIps: floating };
 }
 
 /** One that was deleted and made again within a snapshot may have been on another. */

@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { deviceOf, hasDevice, hostAddresses } from '../host/interfaces.ts';
+import { deviceOf, floatingAddresses, hasDevice, hostAddresses } from '../host/interfaces.ts';
 import { hostOf } from '../replication/libp2p/addresses.ts';
 import type { Settings } from '../peer/settings.ts';
 import { isOwnAddress } from '../host/free-port.ts';
@@ -31,6 +31,7 @@ export async function chooseAddress(stored: NodeAddress | null, request: Address
   // Earlier releases stored 0.0.0.0 if it was given.
   const given = (request.given ?? stored?.hostIP) === '0.0.0.0' ? 'auto' : request.given;
   if (given !== undefined && given !== 'auto') {
+    if (floatingAddresses().includes(given)) throw new Error(`${given} is a floating address of the cluster; choose another --node-ip`);
     const wasLocal = stored?.hostIP === given && stored.hostIPSource === 'given';
     return { hostIP: given, hostIPSource: wasLocal || await isOwnAddress(given) ? 'given' : 'external' };
   }

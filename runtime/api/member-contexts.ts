@@ -1,8 +1,9 @@
-// The other members' API servers, for a kubeconfig that outlives the peer that wrote it.
+// The other members' API servers and the virtual IP, for a kubeconfig that outlives the peer that wrote it.
 
 import { apiPortKey } from '../../actors/agents/kubelet/registration.ts';
 import type { Peer } from '../../actors/peer.ts';
 import { nodeOf } from '../../actors/replication/member-nodes.ts';
+import { floatingIpAt, floatingIpSettingsOf } from '../../cluster/state/floating-ips.ts';
 import type { KubeconfigPeer } from './http/kubeconfig.ts';
 
 /** Each context repeats the CA, and the file is rewritten whenever one changes. */
@@ -16,4 +17,13 @@ export function memberContexts(peer: Pick<Peer, 'id' | 'state' | 'log'>): Kubeco
     const port = node?.metadata.annotations?.[apiPortKey];
     return host === undefined || port === undefined ? [] : [{ name, server: `https://${host}:${port}` }];
   });
+}
+
+/** Only once the address is known to be free, so that the context never leads to another host. */
+export function virtualIpContext(peer: Pick<Peer, 'state' | 'log'>): KubeconfigPeer[] {
+  const name = 'virtual-ip', state = peer.state(), { virtualIP } = floatingIpSettingsOf(state);
+  const record = virtualIP === null ? null : floatingIpAt(state, virtualIP);
+  if (record?.phase !== 'active' || peer.log().members.some((member) => member.name === name)) return [];
+  const port = nodeOf(state, record.holders[0] ?? '')?.metadata.annotations?.[apiPortKey];
+  return port === undefined ? [] : [{ name, server: `https://${virtualIP}:${port}` }];
 }

@@ -2,6 +2,8 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
+import { floatingIpSettingsError, parseRanges, virtualIpError } from '../../cluster/objects/floating-ip-settings.ts';
+import { parseSubnet } from '../../cluster/objects/ipv4.ts';
 import { defaultNetworkConfig, parseClusterCidr, parseMtu } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
@@ -14,6 +16,8 @@ export interface NetworkFlags {
   readonly podNetwork?: NetworkConfig['backend'];
   readonly podMtu?: string;
   readonly loadBalancer?: NetworkConfig['loadBalancer'];
+  readonly virtualIp?: string;
+  readonly loadBalancerRange?: string;
 }
 
 export function addNetworkFlags(command: Command): Command {
@@ -24,7 +28,22 @@ export function addNetworkFlags(command: Command): Command {
       .choices(['auto', 'vxlan']))
     .option('--pod-mtu <bytes>', 'lowers the pods\' MTU in a new cluster (default: the interface\'s minus 50)', podMtu)
     .addOption(new Option('--load-balancer <mode>', 'what serves LoadBalancer Services (default: nodes)')
-      .choices(['nodes', 'none']));
+      .choices(['nodes', 'none']))
+    .option('--virtual-ip <address>', 'a free address on the LAN for the API and joins; it moves to a healthy node', virtualIp)
+    .option('--load-balancer-range <from-to>', 'free addresses on the LAN, one for each LoadBalancer Service', loadBalancerRange);
+}
+
+/** An empty value withdraws a stored one. */
+function virtualIp(text: string): string {
+  const error = text === '' ? null : virtualIpError(text);
+  if (error !== null) throw new InvalidArgumentError(`it ${error}`);
+  return text;
+}
+
+function loadBalancerRange(text: string): string {
+  const ranges = text === '' ? [] : parseRanges(text);
+  if (typeof ranges === 'string') throw new InvalidArgumentError(`it ${ranges}`);
+  return text.trim();
 }
 
 function clusterCidr(text: string): string {
@@ -47,11 +66,20 @@ export function networkSettings(flags: NetworkFlags, known: Settings, joins: boo
   if (overlap !== null) {
     throw new WrongCall(`--cluster-cidr ${clusterCIDR} overlaps this host's network ${overlap}; choose another range`);
   }
-  return {
-    ...known.network,
+  const { virtualIP: storedIP = '', loadBalancerRange: storedRange = '', ...stored } = known.network ?? {};
+  const { virtualIp: virtualIP = storedIP, loadBalancerRange: range = storedRange } = flags;
+  const settings = {
+    ...stored,
     ...clusterCIDR === undefined ? {} : { clusterCIDR },
     ...backend === undefined ? {} : { backend },
     ...mtu === undefined ? {} : { mtu },
     ...loadBalancer === undefined ? {} : { loadBalancer },
+    ...virtualIP === '' ? {} : { virtualIP },
+    ...range === '' ? {} : { loadBalancerRange: range },
   };
+  const internal = [defaultServiceCidr, settings.clusterCIDR ?? ''].flatMap((text) => parseSubnet(text) ?? []);
+  const error = floatingIpSettingsError(settings, internal,
+    { virtualIP: '--virtual-ip', range: '--load-balancer-range', none: '--load-balancer none' });
+  if (error !== null) throw new WrongCall(error);
+  return settings;
 }

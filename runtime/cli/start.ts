@@ -188,6 +188,9 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
     log(`warning: ${settings.hostIP} is not an address of this machine; if others can't reach it there, `
       + 'choose another with --node-ip');
   }
+  if (settings.membership === 'none' && settings.join === null && (settings.network?.virtualIP ?? settings.network?.loadBalancerRange)) {
+    await (await import('../admin/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
+  }
   const address = watchAddress(settings);
   let backups: Schedule | undefined;
   const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);

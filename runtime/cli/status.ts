@@ -5,6 +5,7 @@ import type { PeerStatus } from '../../actors/replication/status.ts';
 import { certificateWarnings } from './certs.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
+import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';
 import { describeUpgrade } from './upgrade.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
@@ -23,6 +24,7 @@ function page(found: PeerStatus): string {
   const leader = found.members.find((member) => member.leader)?.name ?? 'none';
   return [
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
+    ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],
     verdict(found),

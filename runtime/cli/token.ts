@@ -3,10 +3,12 @@
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { PeerStatus } from '../../actors/replication/status.ts';
 import { parseToken, secretFromToken, tokenFromSecret } from '../../cluster/join.ts';
 import type { Secret } from '../../cluster/objects/types.ts';
 import { humanDuration } from '../../cluster/objects/time.ts';
 import { WrongCall } from './arguments.ts';
+import { virtualJoinAddress } from './floating-ips.ts';
 import { openClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 
@@ -14,7 +16,11 @@ const home = '/api/v1/namespaces/kube-system', path = `${home}/secrets`, newClus
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 
 export async function createToken(flags: ClientFlags & { readonly ttl: number }): Promise<void> {
-  console.log(await makeToken(openClient(flags), flags.ttl));
+  const client = openClient(flags), token = await makeToken(client, flags.ttl);
+  console.log(token);
+  // Only administrators may read the status. Scripts take the token from the standard output.
+  const address = await client.json<PeerStatus>('GET', '/shoal/v1/status').then(virtualJoinAddress, () => null);
+  if (address !== null) console.error(`On the new machine, run: shoal join ${address} --token ${process.stdout.isTTY ? token : 'TOKEN'}`);
 }
 
 /** Makes a token, good for `ttlMs`, and returns its text. */

@@ -9,6 +9,16 @@ const virtualDevice = /^(docker|br-[0-9a-f]{12}$|veth|virbr|cni|flannel|podman|l
 
 export const isVirtualDevice = (device: string): boolean => virtualDevice.test(device);
 
+/** Ends the label of a floating address, which Node reports as the name of its interface. */
+export const floatingLabelSuffix = ':shoal';
+
+export const isFloatingLabel = (label: string): boolean => label.endsWith(floatingLabelSuffix);
+
+/** The addresses that this host answers for at the moment, but that are not its own. */
+export function floatingAddresses(): string[] {
+  return Object.entries(networkInterfaces()).flatMap(([label, all = []]) => (isFloatingLabel(label) ? all.map(({ address }) => address) : []));
+}
+
 /** IPv4 addresses that other machines may reach, those on the default route's interface first. */
 export function hostAddresses(): HostAddress[] {
   const preferred = defaultDevice();
@@ -31,15 +41,15 @@ export function hasDevice(device: string): boolean {
 /** Of the `ip:port` addresses that a peer listens at, those to tell others: the node's own first, and no bridges. */
 export function advertised(listening: readonly string[], hostIP: string): readonly string[] {
   if (listening.length < 2) return listening;
-  const bridges = allAddresses().filter(({ device }) => virtualDevice.test(device));
+  const hidden = [...allAddresses().filter(({ device }) => virtualDevice.test(device)).map(({ ip }) => ip), ...floatingAddresses()];
   const own = listening.filter((address) => address.startsWith(`${hostIP}:`));
-  const others = listening.filter((address) => !bridges.some(({ ip }) => address.startsWith(`${ip}:`)));
+  const others = listening.filter((address) => !hidden.some((ip) => address.startsWith(`${ip}:`)));
   return [...new Set([...own, ...others])];
 }
 
 function allAddresses(): HostAddress[] {
   const devices = networkInterfaces();
-  return Object.keys(devices).sort().flatMap((device) => (devices[device] ?? [])
+  return Object.keys(devices).filter((label) => !isFloatingLabel(label)).sort().flatMap((device) => (devices[device] ?? [])
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
     .map(({ address }) => ({ ip: address, device })));
 }

@@ -46,6 +46,8 @@ export interface TrafficOptions {
 export interface Traffic extends TrafficPort, PodNetworkPort {
   /** Whether this process can connect to the addresses of its pods. */
   readonly reachesPods: boolean;
+  /** The peer relays traffic itself, because it can't use the kernel. */
+  readonly isLimited: boolean;
   /** For a runtime whose sandboxes have network namespaces. Leases are kept in `dir`. Null in relay mode. */
   openBridge(dir: string): SandboxNetwork | null;
   /** The pod bridge, once it is up. */
@@ -103,6 +105,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
 
   return {
     reachesPods: dial === undefined,
+    isLimited: kernel === null,
     apply(routes) {
       given = routes;
       update();

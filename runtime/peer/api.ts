@@ -5,6 +5,7 @@ import type { Peer } from '../../actors/peer.ts';
 import { keyRingOf } from '../../cluster/api/access/keys.ts';
 import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
 import type { Trust } from '../../cluster/api/certificates/trust.ts';
+import { floatingIpSettingsOf } from '../../cluster/state/floating-ips.ts';
 import { adminCertificate, keepTrust, servingCertificate } from './authority.ts';
 import { makeDefinitionsAhead } from '../api/descriptions.ts';
 import { renewalMs } from '../api/http/certificates.ts';
@@ -14,7 +15,7 @@ import { writeKubeconfig } from '../api/http/kubeconfig.ts';
 import type { KubeconfigPeer } from '../api/http/kubeconfig.ts';
 import { revocationsOf } from '../api/http/revocation.ts';
 import type { Clients } from '../api/http/server.ts';
-import { memberContexts } from '../api/member-contexts.ts';
+import { memberContexts, virtualIpContext } from '../api/member-contexts.ts';
 import type { Settings } from './settings.ts';
 
 export interface ApiOptions {
@@ -59,7 +60,8 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     if (accessChanged(trust, members, ring)) {
       clients.revoke(revocationsOf(trust, [peer.id, ...members.map(({ id }) => id)], [...ring?.publicKeys.keys() ?? []]));
     }
-    if (trustChanged(trust.authority.cert, trust.previous.length, trust.crossSigned.length)) reissue();
+    const { virtualIP } = floatingIpSettingsOf(state);
+    if (trustChanged(trust.authority.cert, trust.previous.length, trust.crossSigned.length, virtualIP)) reissue();
     if (upcomingChanged(trust.upcoming) && served !== null) clients.renew(joinPem(clientAuthorities(trust)), served);
   }
 
@@ -75,7 +77,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     const current = trust;
     if (current === null) return;
     const { authority, previous, crossSigned } = current, ca = joinPem([authority.cert, ...previous]);
-    const leaf = await servingCertificate(authority, settings);
+    const leaf = await servingCertificate(authority, settings, floatingIpSettingsOf(peer.state()).virtualIP);
     const chain = { key: leaf.key, cert: joinPem([leaf.cert, ...crossSigned]) };
     // The listeners come first: a full disk must not keep the old CA in force.
     const listener = { ca: joinPem(clientAuthorities(current)), serving: chain };
@@ -95,7 +97,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
   }
 
   function contexts(): readonly KubeconfigPeer[] {
-    return [{ name: settings.name, server: ownServer(settings) }, ...memberContexts(peer)];
+    return [{ name: settings.name, server: ownServer(settings) }, ...virtualIpContext(peer), ...memberContexts(peer)];
   }
 
   function saveKubeconfig(): void {

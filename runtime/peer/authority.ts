@@ -67,7 +67,7 @@ export function keepTrust(dir: string, { authority, previous, crossSigned }: Tru
 }
 
 /** What this peer shows its clients: good for every name and address that they may call it by. */
-export function servingCertificate(authority: KeyPair, settings: Settings): Promise<KeyPair> {
+export function servingCertificate(authority: KeyPair, settings: Settings, virtualIP: string | null = null): Promise<KeyPair> {
   const dns = ['localhost', settings.name, 'kubernetes', 'kubernetes.default', 'kubernetes.default.svc',
     'kubernetes.default.svc.cluster.local'];
   const ips = new Set(['127.0.0.1', '10.96.0.1', settings.hostIP, ...settings.apiHosts]);
@@ -75,6 +75,7 @@ export function servingCertificate(authority: KeyPair, settings: Settings): Prom
     if (isIP(name) === 0) dns.push(name);
     else ips.add(name);
   }
+  if (virtualIP !== null) ips.add(virtualIP);
   ips.delete('0.0.0.0');
   return issueServing(authority, settings.name, dns, [...ips]);
 }

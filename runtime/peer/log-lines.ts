@@ -3,6 +3,7 @@
 import type { Ports } from '../../cluster/ports.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { consensusLines } from './consensus-lines.ts';
+import { floatingIpLines } from './floating-ip-lines.ts';
 import { pathLines } from './path-lines.ts';
 
 type Fields = Parameters<Ports['trace']['event']>[2];
@@ -14,6 +15,7 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'health/recovered': ({ check, seconds }) => ['info', `this node's ${check} check passes again after ${seconds} s`],
   ...consensusLines,
   ...pathLines,
+  ...floatingIpLines,
   'eviction/skipped': ({ message }) => ['warn', String(message)],
   'node/not-ready': ({ node, cause }) => ['warn', `node ${node} is NotReady: ${cause}`],
   'node/ready': ({ node, seconds }) => ['info', `node ${node} is Ready after ${seconds} s`],

@@ -23,7 +23,7 @@ import { advertised } from '../host/interfaces.ts';
 import { atLevel } from '../host/logging.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
-import { initialNetworkConfig, openTraffic, storedPodRange } from './network-settings.ts';
+import { initialNetworkConfig, listensEverywhere, openTraffic, storedPodRange } from './network-settings.ts';
 import { countBuffersWithHeap, releaseStartupMemory } from '../host/node-flags.ts';
 import { processFigures } from '../host/process-figures.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -35,6 +35,7 @@ import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilt
 import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import { openDisk } from '../replication/disk.ts';
 import { createDns, loopbackDnsAddress } from '../network/dns.ts';
+import { createFloatingIps } from '../network/floating-ip.ts';
 import { createPaths } from '../network/paths.ts';
 import { createNetwork } from '../replication/libp2p.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
@@ -122,8 +123,11 @@ export async function startPeer(dir: string, given: Settings,
     name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
     deliver: events.deliver, warn,
   });
+  const floatingIp = createFloatingIps({
+    hostIP: settings.hostIP, isLimited: traffic.isLimited, listensEverywhere: listensEverywhere(settings), deliver: events.deliver,
+  });
   const ports: Ports = {
-    podNetwork: traffic,
+    podNetwork: traffic, floatingIp,
     dns, probes, pressure, watchdog, ...paths && { paths },
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
@@ -179,6 +183,7 @@ export async function startPeer(dir: string, given: Settings,
       peer.retire();
       await ended.promise;
       events.shut();
+      await floatingIp.close();
       await api.close();
       probes.close();
       paths?.close();

@@ -20,6 +20,11 @@ export async function openTraffic(settings: Settings, owner: string, log: (line:
   return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
 }
 
+/** Whether the API and the peers' port are also reached at an address that the host gets later. */
+export function listensEverywhere({ apiHosts, listen }: Settings): boolean {
+  return apiHosts.some((host) => host === '0.0.0.0' || host === '::') && listen.startsWith('0.0.0.0:');
+}
+
 export const storedPodRange = (state: State): string | undefined => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'];
 
 /** The settings that this peer stores if it comes to lead a cluster that has none. */

@@ -52,8 +52,8 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
     reportTimer = services.clock.setTimeout(reportPorts, podNetworkLimits.portReportIntervalMs);
   }
 
-  function affectsPlan({ nodes, pods, references, networkPolicies }: Concerns): boolean {
-    if (nodes.size > 0 || references.has('kube-system') || networkPolicies === true) return true;
+  function affectsPlan({ nodes, pods, references, networkPolicies, floatingIps }: Concerns): boolean {
+    if (nodes.size > 0 || references.has('kube-system') || networkPolicies === true || floatingIps === true) return true;
     // A policy can select pods on any node.
     return hasIsolatedPods ? pods.size > 0 : pods.has(name);
   }

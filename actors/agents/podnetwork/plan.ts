@@ -1,6 +1,7 @@
 // Derives a node's network plan from the cluster state.
 
 import { objectKey } from '../../../cluster/ids.ts';
+import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
 import { lansOf } from '../../../cluster/objects/node-lans.ts';
 import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
@@ -10,6 +11,7 @@ import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { servedPorts } from '../../../cluster/objects/served-ports.ts';
 import type { ConfigMap, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { HostPort, NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import { floatingIpSettingsOf, floatingIpsOf } from '../../../cluster/state/floating-ips.ts';
 import { internalRanges, networkAccessOf } from '../../../cluster/state/network-settings.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -21,6 +23,7 @@ export function networkPlan(state: State, nodeName: string): NetworkPlan {
   const allowed = createPolicyCompiler(state);
   return {
     ...accessRules(state),
+    ...floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) },
     config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
     self: self === null ? null : networkNode(self),
     nodes: networkNodes(list<Node>(state, resources.nodes)),
@@ -31,6 +34,10 @@ export function networkPlan(state: State, nodeName: string): NetworkPlan {
       egress: allowed(pod, 'Egress'),
     })),
   };
+}
+
+function balancerIPs(state: State): readonly string[] {
+  return floatingIpsOf(state).filter((record) => record.phase === 'active' && !isVirtualIp(record)).map(({ metadata }) => metadata.name);
 }
 
 type AccessRules = Pick<NetworkPlan, 'access' | 'internalRanges' | 'portsInUse'>;

@@ -2,10 +2,12 @@
 // addresses that a Service names, so a free choice would let its author intercept any connection (CVE-2020-8554).
 // Only what a write adds is checked, so stored Services stay writable.
 
-import { contains } from '../../objects/ipv4.ts';
+import { floatingIpSettingsError, inRanges } from '../../objects/floating-ip-settings.ts';
+import { contains, parseSubnet } from '../../objects/ipv4.ts';
 import { networkAccessError } from '../../objects/network-access.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../objects/network-config.ts';
 import { internalAddress } from '../../objects/node-network.ts';
+import { reservedPorts } from '../../objects/node-ports.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
 import {
   collide, externalIpClaims, grantedClaims, hostPortClaims, internalAddressError, nameOfPort, nodePortClaims,
@@ -13,7 +15,10 @@ import {
 import type { Claim } from '../../objects/service-claims.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
+import { featureLevels, finishUpgradeHint } from '../../release.ts';
 import { nodePortMax, nodePortMin } from '../../state/allocate.ts';
+import { floatingIpSettingsOf, nodeAddresses } from '../../state/floating-ips.ts';
+import { levelOf } from '../../state/level.ts';
 import { internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
@@ -41,7 +46,8 @@ export function checkServiceAddresses(write: Admission): Problem | null {
   const isAdministrator = mayEditSettings(write);
   // A load balancer gets the nodes' addresses anyway.
   const refusal = addressRefusal(state, isStatus ? 'status.loadBalancer' : 'spec.externalIPs', external, isAdministrator)
-    ?? addressRefusal(state, 'spec.loadBalancerIP', balanced.filter(({ ip }) => !nodes.has(ip)), isAdministrator);
+    ?? addressRefusal(state, 'spec.loadBalancerIP', balanced.filter(({ ip }) => !nodes.has(ip)), isAdministrator)
+    ?? virtualIpRefusal(state, external);
   if (refusal !== null) return denied(write, refusal);
   const taken = takenClaim(state, service, exclusive, nodes);
   if (taken === undefined) return null;
@@ -56,6 +62,8 @@ function balancerIpClaims(state: State, { spec }: Service): readonly Claim[] {
   const { type, loadBalancerIP: ip, loadBalancerClass, ports = [] } = spec;
   if (type !== 'LoadBalancer' || !ip || loadBalancerClass !== undefined) return [];
   if (parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.loadBalancer === 'none') return [];
+  // The load balancer gives an address of its own range to only one Service.
+  if (inRanges(floatingIpSettingsOf(state).ranges, ip)) return [];
   return ports.map((port) => ({ ip, port: nameOfPort(port) }));
 }
 
@@ -79,6 +87,15 @@ function addressRefusal(state: State, field: string, claims: readonly Claim[], i
     if (isAdministrator || access.serviceAddressRanges.some((range) => contains(range, ip))) continue;
     return `${field}: only an administrator may give a Service the address ${ip}, or more ports on it; `
       + `ask one to add it to serviceAddressRanges in ${networkSettingsName}`;
+  }
+  return null;
+}
+
+function virtualIpRefusal(state: State, claims: readonly Claim[]): string | null {
+  const { virtualIP } = floatingIpSettingsOf(state), access = networkAccessOf(state);
+  for (const { port } of claims.filter(({ ip }) => ip === virtualIP)) {
+    const user = list<Node>(state, resources.nodes).map((node) => reservedPorts(node, access).get(port)).find(Boolean);
+    if (user !== undefined) return `port ${port} on the virtual IP ${virtualIP} is used by ${user}; choose another port`;
   }
   return null;
 }
@@ -111,7 +128,19 @@ function checkSettings(write: Admission): Problem | null {
     const error = value === (old as ConfigMap | null)?.data?.[key] ? null : networkAccessError(key, value);
     if (error !== null) return denied(write, error);
   }
-  return null;
+  const error = floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
+  return error === null ? null : denied(write, error);
+}
+
+function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
+  const next = parseNetworkConfig(settings), before = parseNetworkConfig(old);
+  if (next === null || (next.virtualIP ?? next.loadBalancerRange) === undefined) return null;
+  const keys = ['virtualIP', 'loadBalancerRange', 'loadBalancer', 'clusterCIDR'] as const;
+  if (keys.every((key) => next[key] === before?.[key])) return null;
+  if (levelOf(state) < featureLevels.nodeHealth) return `floating addresses need feature level 3; ${finishUpgradeHint}`;
+  const node = nodeAddresses(list<Node>(state, resources.nodes)).get(next.virtualIP ?? '');
+  if (node !== undefined) return `virtualIP ${next.virtualIP} is an address of node ${node}; choose a free one`;
+  return floatingIpSettingsError(next, [...internalRanges(state), ...[parseSubnet(next.clusterCIDR)].filter((each) => each !== null)]);
 }
 
 /**

@@ -36,6 +36,8 @@ export interface RulesetInput {
   readonly senders?: readonly Sender[];
   /** Programs on the host that keep their port although it is a node port or host port. */
   readonly listeners?: readonly Listener[];
+  /** Load balancers' floating addresses. They lead to their Service, and to nothing else on the host that holds them. */
+  readonly balancerIPs?: readonly string[] | undefined;
 }
 
 const frontend = 'ip daddr . meta l4proto . th dport';
@@ -54,6 +56,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
     set('hairpin', 'ipv4_addr . ipv4_addr', bridgeAddresses(input).map((ip) => `${ip} . ${ip}`)),
     ...serviceObjects(routes),
+    ...input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)],
     ...podObjects(pods),
     ...natChains(input),
     ...filterChains(input),
@@ -78,10 +81,12 @@ function bridgeAddresses({ subnet, pods }: RulesetInput): string[] {
   return [...Array.from({ length: subnet.size - 3 }, (_, at) => formatAddress(subnet.base + 2 + at)), ...inUse];
 }
 
-function natChains({ bridge, onLoopback, access = defaultNetworkAccess, listeners = [] }: RulesetInput): readonly TableObject[] {
+function natChains(input: RulesetInput): readonly TableObject[] {
+  const { bridge, onLoopback, access = defaultNetworkAccess, listeners = [], balancerIPs } = input;
   return [
     chain('dispatch', [
       `${frontend} vmap @services`,
+      ...balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return'],
       'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 return',
       ...listeners.map(({ ip, protocol, port }) =>
         `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`),
@@ -105,7 +110,7 @@ function natChains({ bridge, onLoopback, access = defaultNetworkAccess, listener
   ];
 }
 
-function filterChains({ hasTunnel, access = defaultNetworkAccess }: RulesetInput): readonly TableObject[] {
+function filterChains({ hasTunnel, balancerIPs, access = defaultNetworkAccess }: RulesetInput): readonly TableObject[] {
   // The cluster's DNS servers are not pods, so no policy could select them.
   const allowDns = `ip daddr @gateways meta l4proto { tcp, udp } th dport { 53, ${dnsServerPort} } accept`;
   const start = [
@@ -132,6 +137,7 @@ function filterChains({ hasTunnel, access = defaultNetworkAccess }: RulesetInput
     ], 'filter hook forward priority -10'),
     chain('filter-input', [
       ...start,
+      ...balancerIPs === undefined ? [] : ['ct state new ip daddr @balancer-ips meta l4proto { tcp, udp } goto refuse'],
       ...hasTunnel ? [`udp dport ${vxlanPort} ip saddr != @nodes drop`] : [],
       allowDns,
       'ip saddr vmap @egress-policies',

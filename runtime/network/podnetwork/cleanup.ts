@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { attempt, isLinuxRoot } from '../../host/command.ts';
+import { floatingAddresses } from '../../host/interfaces.ts';
 import { removeForwarding } from './forwarding.ts';
 import { kernelNames, tablePattern } from './names.ts';
 import { ensureRoutes } from './routes.ts';
@@ -14,6 +15,7 @@ export async function removeNetwork(table: string): Promise<void> {
   await ensureRoutes(names, []);
   for (const link of [names.bridge, names.tunnel]) await attempt('ip', ['link', 'delete', link]);
   await removeForwarding(names);
+  if (floatingAddresses().length > 0) await (await import('../floating-ip/addresses.ts')).removeFloatingAddresses();
 }
 
 /**

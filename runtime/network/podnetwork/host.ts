@@ -5,6 +5,7 @@ import { endianness, networkInterfaces } from 'node:os';
 import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import { run } from '../../host/command.ts';
+import { isFloatingLabel } from '../../host/interfaces.ts';
 import { bridgePrefix, routeMetrics } from './names.ts';
 
 export interface HostRoute {
@@ -50,8 +51,10 @@ export function isForeignRoute({ device, metric }: HostRoute): boolean {
   return !device.startsWith(bridgePrefix) && (metric < first || metric >= first + count);
 }
 
+/** Without the floating addresses that it holds. */
 export function hostAddresses(): ReadonlySet<string> {
-  return new Set(Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)));
+  return new Set(Object.entries(networkInterfaces())
+    .flatMap(([label, all = []]) => (isFloatingLabel(label) ? [] : all.map(({ address }) => address))));
 }
 
 interface ListedLink {
@@ -62,7 +65,7 @@ interface ListedLink {
   readonly ifalias?: string;
   readonly link_type?: string;
   readonly linkinfo?: { readonly info_data?: Readonly<Record<string, unknown>> };
-  readonly addr_info?: readonly { readonly family: string; readonly local: string }[];
+  readonly addr_info?: readonly { readonly family: string; readonly local: string; readonly label?: string }[];
 }
 
 export async function readLinks(): Promise<readonly HostLink[]> {
@@ -70,6 +73,6 @@ export async function readLinks(): Promise<readonly HostLink[]> {
   return listed.map(({ ifname, mtu, flags, master, ifalias, link_type: type, linkinfo, addr_info: addresses = [] }) => ({
     name: ifname, mtu, up: flags.includes('UP'), ethernet: type === 'ether', master, alias: ifalias,
     options: linkinfo?.info_data,
-    addresses: addresses.filter(({ family }) => family === 'inet').map(({ local }) => local),
+    addresses: addresses.filter(({ family, label = '' }) => family === 'inet' && !isFloatingLabel(label)).map(({ local }) => local),
   }));
 }

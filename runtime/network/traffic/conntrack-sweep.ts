@@ -9,6 +9,7 @@ import { memoize } from '../../../cluster/memoize.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { attempt, run } from '../../host/command.ts';
+import { floatingAddresses } from '../../host/interfaces.ts';
 import { hostAddresses } from '../podnetwork/host.ts';
 import { dnsServerPort } from '../podnetwork/names.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
@@ -64,7 +65,7 @@ const entryPattern = /^(udp|tcp) .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+
 
 export async function sweepConntrack(frontends: Frontends): Promise<void> {
   if (frontends.size === 0) return;
-  const own = hostAddresses();
+  const own = new Set([...hostAddresses(), ...floatingAddresses()]);
   for (const protocol of new Set([...frontends.keys()].map((key) => key.slice(0, 3)))) {
     const scope = ['-f', 'ipv4', '-p', protocol, ...protocol === 'tcp' ? ['--state', 'SYN_SENT'] : []];
     const listing = await run('conntrack', ['-L', ...scope]);

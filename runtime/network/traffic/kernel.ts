@@ -203,10 +203,11 @@ export class Kernel {
 
   async #syncRules(wanted: Wanted): Promise<void> {
     const { names: { bridge }, onLoopback } = this.#options;
-    const { plan: { nodes, access }, routes, pods, listeners = [] } = wanted;
+    const { plan: { nodes, access, balancerIPs }, routes, pods, listeners = [] } = wanted;
     const subnet = this.#bridge?.subnet ?? null;
     const input = {
       bridge, subnet, onLoopback, hasTunnel: this.#hasTunnel, nodes, routes, pods, access, listeners, senders: this.#senders,
+      balancerIPs,
     };
     await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)',
       () => this.#bridgeTable.load(bridgeRuleset(input)));

@@ -1,116 +1,128 @@
-// Serves LoadBalancer Services on the nodes' own addresses, by listing those addresses in the Service's status.
-// Only one Service can have a given port on the nodes, so all Services are reconciled under one key.
+// Publishes the addresses of LoadBalancer Services in their status: a floating address each if the cluster has a range
+// for that, and otherwise the nodes' own. Only one Service can have a given port on the nodes, so all Services are
+// reconciled under one key.
 
-import { controllerManager } from '../../../../cluster/api/internal/write.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
-import { conditionOf, isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
+import { isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
+import { floatingIps } from '../../../../cluster/objects/floating-ip.ts';
 import { isIpv4 } from '../../../../cluster/objects/ipv4.ts';
 import type { NetworkAccess } from '../../../../cluster/objects/network-access.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network-config.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
 import { internalAddress, owningPeer } from '../../../../cluster/objects/node-network.ts';
 import { portName, portsOfNode, reservedPorts } from '../../../../cluster/objects/node-ports.ts';
-import { resources, serviceNameLabel, updateOp } from '../../../../cluster/objects/objects.ts';
+import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../../cluster/objects/pod-state.ts';
 import {
-  externalIpClaims, hostPortClaims, internalAddressError, loadBalancerCondition as conditionType, nameOfPort, nodePortClaims,
+  excludeFromBalancersLabel, externalIpClaims, hostPortClaims, internalAddressError, loadBalancerCondition as conditionType,
+  nameOfPort, nodePortClaims,
 } from '../../../../cluster/objects/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/time.ts';
-import type { ConfigMap, EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
+import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
+import { floatingIpAt, floatingIpSettingsOf } from '../../../../cluster/state/floating-ips.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { internalRanges, networkAccessOf, networkSettingsName } from '../../../../cluster/state/network-settings.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
-import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controller.ts';
+import type { ControllerDefinition, Reconciliation, Step } from '../controller.ts';
+import { balancedServices, hasOtherWriter, ingressOf, isLoadBalancer, ownStatus, serviceOfSlice } from './balanced-services.ts';
+import { trackClearedStatuses } from './cleared-status.ts';
+import type { ClearedStatuses } from './cleared-status.ts';
+import { planFloatingIps } from './floating-ip-plan.ts';
+import type { Allotment } from './floating-ip-plan.ts';
 import { portHolders } from './port-holders.ts';
 import type { PortHolders } from './port-holders.ts';
 
 const theKey = 'load-balancer/cluster';
-const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
-export const loadBalancerController: ControllerDefinition = {
-  name: 'load-balancer',
-  component: 'service-controller',
-  keysOf: (state, change) => (matters(state, change) ? [theKey] : []),
-  allKeys: () => [theKey],
-  reconcile,
-};
+export function createLoadBalancerController(): ControllerDefinition {
+  const cleared = trackClearedStatuses();
+  return {
+    name: 'load-balancer',
+    component: 'service-controller',
+    keysOf(state, change) {
+      if (splitKey(change.key).resource === resources.services) cleared.observe(change);
+      return matters(state, change) ? [theKey] : [];
+    },
+    allKeys: () => [theKey],
+    reconcile: (state, _, { nowWallMs }) => reconcile(state, cleared, nowWallMs),
+  };
+}
 
-function matters(state: State, { type, key, object, previous }: Change): boolean {
-  const { resource, namespace } = splitKey(key);
-  const isBalanced = (service: Service | null): boolean => service?.spec.type === 'LoadBalancer';
+function matters(state: State, change: Change): boolean {
+  const { type, key, object, previous } = change, { resource } = splitKey(key);
   const hasPorts = (service: Service | null): boolean =>
-    service !== null && (isBalanced(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
+    service !== null && (isLoadBalancer(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
   if (resource === resources.services) return hasPorts(object as Service) || hasPorts(previous as Service | null);
   if (resource === resources.pods) {
     const isFreed = type === 'DELETED' || isEnded(object as Pod);
     return isFreed && hostPortClaims((previous ?? object) as Pod).length > 0;
   }
-  if (resource === resources.endpointSlices) {
-    const name = object.metadata.labels?.[serviceNameLabel];
-    return name !== undefined && isBalanced(get<Service>(state, objectKey(resources.services, namespace, name)));
-  }
-  return resource === resources.nodes || key === networkConfigKey;
+  if (resource === resources.endpointSlices) return isLoadBalancer(serviceOfSlice(state, change));
+  return resource === resources.nodes || resource === floatingIps || key === networkConfigKey;
 }
 
 interface Assignment { readonly addresses: readonly string[]; readonly reason: string; readonly message: string }
 
-function reconcile(state: State, _: string, { nowWallMs }: ReconcileContext): Reconciliation {
-  const enabled = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.loadBalancer !== 'none';
-  const isOurs = (service: Service): boolean => enabled && service.spec.type === 'LoadBalancer'
-    && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service);
-  const services = list<Service>(state, resources.services);
-  const steps = services.filter((service) => ownStatus(service) !== null && !isOurs(service)).map(release);
-  const ours = services.filter(isOurs).sort(holdersFirst);
+const pending = (reason: string, message: string): Assignment => ({ addresses: [], reason, message });
+const ensured = { reason: 'EnsuredLoadBalancer', message: 'Ensured load balancer' };
+const contested = pending('StatusCleared', 'another controller keeps clearing this Service\'s status, so Shoal is backing off; '
+  + `to leave load balancers to that controller, set \`loadBalancer: none\` in ${networkSettingsName}`);
+
+function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number): Reconciliation {
+  const ours = balancedServices(state), isOurs = new Set(ours), waits = cleared.waits(ours, nowWallMs);
+  const others = list<Service>(state, resources.services).filter((service) => !isOurs.has(service));
+  const steps = others.filter((service) => ownStatus(service) !== null).map(release);
   if (ours.length === 0) return { steps };
-  const nodes = list<Node>(state, resources.nodes);
-  const holders = portHolders(state, [...ours, ...services.filter((service) => !isOurs(service))], nodes);
-  for (const service of ours) steps.push(...publish(state, service, assign(state, service, nodes, holders), nowWallMs));
-  return { steps };
+  const nodes = list<Node>(state, resources.nodes), floating = planFloatingIps(state);
+  const holders = portHolders(state, [...ours, ...others], nodes);
+  for (const service of ours) {
+    const allotment = floating.get(keyOf(resources.services, service));
+    const assignment = waits.has(service.metadata.uid) ? backOff(service)
+      : allotment === undefined ? assign(state, service, nodes, holders) : assignFloating(state, service, allotment, holders);
+    if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
+  }
+  const { reason, message } = contested;
+  const notes = ours.filter(({ metadata }) => waits.get(metadata.uid)?.isNew)
+    .map((object) => ({ object, type: 'Warning', reason, message } as const));
+  return waits.size === 0 ? { steps } : { steps, notes, requeueAfterMs: Math.min(...[...waits.values()].map(({ leftMs }) => leftMs)) };
 }
 
-function ownStatus(service: Service): string | null {
-  return conditionOf(service.status?.conditions, conditionType)?.status ?? null;
-}
+/** A controller that has removed the condition as well would remove it again. */
+const backOff = (service: Service): Assignment | null => (ownStatus(service) === 'True' ? contested : null);
 
-/** Another load balancer controller has given the Service an address. */
-function hasOtherWriter(service: Service): boolean {
-  if ((service.status?.loadBalancer?.ingress ?? []).length === 0) return false;
-  const managers = (service.metadata.managedFields ?? []) as readonly {
-    readonly manager?: string;
-    readonly fieldsV1?: { readonly 'f:status'?: { readonly 'f:loadBalancer'?: { readonly 'f:ingress'?: object } } };
-  }[];
-  return ownStatus(service) !== 'True'
-    || managers.some(({ manager, fieldsV1 }) =>
-      manager !== controllerManager && fieldsV1?.['f:status']?.['f:loadBalancer']?.['f:ingress'] !== undefined);
-}
-
-/** A Service keeps the ports that it has. Among the others the oldest goes first. */
-function holdersFirst(a: Service, b: Service): number {
-  const rank = (service: Service): string =>
-    `${ownStatus(service) === 'True' ? 0 : 1} ${service.metadata.creationTimestamp} ${service.metadata.uid}`;
-  return rank(a) < rank(b) ? -1 : 1;
+/** Null while the address is being checked. The Service stays on the nodes until then, if it was served there. */
+function assignFloating(state: State, service: Service, { ip, refusal }: Allotment, holders: PortHolders): Assignment | null {
+  if (refusal !== null) return pending(refusal.reason, refusal.message);
+  const record = ip === null ? null : floatingIpAt(state, ip);
+  if (ip === null || record?.phase !== 'active' || record.ownerUid !== service.metadata.uid) {
+    const isGivenAway = (old: string): boolean => (floatingIpAt(state, old)?.ownerUid ?? service.metadata.uid) !== service.metadata.uid;
+    return ingressOf(service).some(isGivenAway) ? pending('AddressInUse', 'its former address has a new owner') : null;
+  }
+  const taken = holders.take(service, (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) })));
+  return taken === null ? { addresses: [ip], ...ensured } : pending('PortInUse', `${taken}; choose another port`);
 }
 
 function assign(state: State, service: Service, all: readonly Node[], holders: PortHolders): Assignment {
-  const pending = (reason: string, message: string): Assignment => ({ addresses: [], reason, message });
   const { loadBalancerIP = '', ports = [] } = service.spec, access = networkAccessOf(state);
   if (loadBalancerIP !== '' && !isIpv4(loadBalancerIP)) {
     return pending('InvalidAddress', 'spec.loadBalancerIP must be an IPv4 address');
   }
   const internal = loadBalancerIP === '' ? null : internalAddressError(loadBalancerIP, internalRanges(state), access);
   if (internal !== null) return pending('InvalidAddress', `spec.loadBalancerIP ${internal}; choose another address`);
+  if (loadBalancerIP === floatingIpSettingsOf(state).virtualIP) {
+    return pending('AddressInUse', `${loadBalancerIP} belongs to the cluster's API; choose another spec.loadBalancerIP`);
+  }
 
   const named = all.filter((node) => internalAddress(node) === loadBalancerIP);
   const onNodes = loadBalancerIP === '' || named.length > 0;
   const reserved = onNodes ? reservedPort(service, all, access) : null;
   const taken = reserved ?? holders.take(service, ports.map((port) => ({ ip: loadBalancerIP, port: nameOfPort(port) })));
   if (taken !== null) return pending('PortInUse', `${taken}; choose another port or use the node port`);
-  const ensured = { reason: 'EnsuredLoadBalancer', message: 'Ensured load balancer' };
   if (!onNodes) return { addresses: [loadBalancerIP], ...ensured };
 
   const candidates = loadBalancerIP === '' ? eligibleNodes(all) : named;
@@ -135,7 +147,7 @@ function reservedPort({ spec }: Service, nodes: readonly Node[], access: Network
 }
 
 function eligibleNodes(nodes: readonly Node[]): readonly Node[] {
-  return nodes.filter((node) => owningPeer(node) !== null && node.metadata.labels?.[excludeLabel] === undefined
+  return nodes.filter((node) => owningPeer(node) !== null && node.metadata.labels?.[excludeFromBalancersLabel] === undefined
     && isReadyNode(node));
 }
 
@@ -175,7 +187,7 @@ function publish(state: State, service: Service, assignment: Assignment, nowWall
   if (sameContent(status, service.status)) return [];
   return [{
     ops: [updateOp(resources.services, service, { ...service, status })],
-    notes: [{ object: service, type: reason === 'EnsuredLoadBalancer' ? 'Normal' : 'Warning', reason, message }],
+    notes: assignment === contested ? [] : [{ object: service, type: reason === ensured.reason ? 'Normal' : 'Warning', reason, message }],
   }];
 }
 
@@ -186,3 +198,5 @@ function release(service: Service): Step {
   const status = conditions.length === 0 ? { loadBalancer } : { loadBalancer, conditions };
   return { ops: [updateOp(resources.services, service, { ...service, status })] };
 }
+
+export const loadBalancerController = createLoadBalancerController();

@@ -1,0 +1,48 @@
+// Which node answers for a floating address, in one peer's view. It needs no quorum, so two peers may briefly disagree.
+
+import { objectKey, peerId } from '../../../cluster/ids.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
+import type { FloatingIp } from '../../../cluster/objects/floating-ip.ts';
+import { checksIn } from '../../../cluster/objects/node-checks.ts';
+import { owningPeer } from '../../../cluster/objects/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { PeerServices } from '../../services.ts';
+
+/** The reason in the heartbeat of a peer that is about to stop. It doesn't make the node NotReady. */
+export const stoppingReason = 'the peer is stopping';
+
+/** Lower is better. Without a quorum no node is `ready`, and the best of the rest answers. */
+export const fitness = { ready: 0, withoutLog: 1, notReady: 2, absent: 3 } as const;
+export type Fitness = (typeof fitness)[keyof typeof fitness];
+
+export type Observer = Pick<PeerServices, 'state' | 'liveness' | 'isStale'>;
+
+/** A suspected member counts as absent: waiting for its death to be confirmed would double the outage. */
+export function fitnessOf(observer: Observer, peer: PeerId): Fitness {
+  const { status, beat, stranger } = observer.liveness(peer);
+  if (status !== 'alive' || stranger === true) return fitness.absent;
+  // Members count as alive at first. A peer that has given up on finding a leader would have heard from them by now.
+  if (beat === null) return observer.isStale?.() === true ? fitness.absent : fitness.ready;
+  if (beat.reason === stoppingReason) return fitness.absent;
+  if (beat.ready) return fitness.ready;
+  return checksIn(beat.reason).join() === 'log' ? fitness.withoutLog : fitness.notReady;
+}
+
+/** The first of the fittest among the address's holders. */
+export function electedHolder(observer: Observer, { holders }: FloatingIp): string | null {
+  let best: { readonly name: string | null; readonly fit: Fitness } = { name: null, fit: fitness.absent };
+  for (const name of holders) {
+    const peer = peerOfNode(observer.state(), name), fit = peer === null ? fitness.absent : fitnessOf(observer, peer);
+    if (fit < best.fit) best = { name, fit };
+    if (fit === fitness.ready) break;
+  }
+  return best.name;
+}
+
+export function peerOfNode(state: State, name: string): PeerId | null {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name)), peer = node && owningPeer(node);
+  return peer === null ? null : peerId(peer);
+}

@@ -1,0 +1,119 @@
+// Decides which floating address the API and each load balancer get. The floating IP controller stores the result,
+// and the load balancer controller publishes it.
+
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { inUseMessage } from '../../../../cluster/objects/floating-ip.ts';
+import type { FloatingIp } from '../../../../cluster/objects/floating-ip.ts';
+import { addressesIn, formatRanges, inRanges } from '../../../../cluster/objects/floating-ip-settings.ts';
+import type { AddressRange } from '../../../../cluster/objects/floating-ip-settings.ts';
+import { networkConfigKey } from '../../../../cluster/objects/network-config.ts';
+import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
+import type { Node, Service } from '../../../../cluster/objects/types.ts';
+import {
+  describeObstacles, floatingIpSettingsOf, floatingIpsOf, holdingObstacle, isUnreported, nodeAddresses, peerNodes,
+} from '../../../../cluster/state/floating-ips.ts';
+import { networkSettingsName } from '../../../../cluster/state/network-settings.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { balancedServices, ingressOf } from './balanced-services.ts';
+
+export interface Allotment {
+  readonly owner: ObjectKey;
+  readonly ownerUid: string;
+  /** Null for the API. */
+  readonly service: Service | null;
+  /** The address to check or hold. */
+  readonly ip: string | null;
+  /** Why the owner can't be served. Null with no `ip` while the nodes have yet to report. */
+  readonly refusal: Refusal | null;
+}
+
+export interface Refusal { readonly reason: string; readonly message: string }
+
+/** By the owner's key. A Service that asks for an address outside the range is not listed. */
+export function planFloatingIps(state: State): ReadonlyMap<ObjectKey, Allotment> {
+  const { virtualIP, ranges } = floatingIpSettingsOf(state), plan = new Map<ObjectKey, Allotment>();
+  if (virtualIP === null && ranges.length === 0) return plan;
+  const nodes = peerNodes(state);
+  if (virtualIP !== null) {
+    const ip = nodeAddresses(nodes).has(virtualIP) ? null : virtualIP;
+    plan.set(networkConfigKey, { owner: networkConfigKey, ownerUid: '', service: null, ip, refusal: null });
+  }
+  if (ranges.length === 0) return plan;
+  const services = balancedServices(state).filter(({ spec }) => !spec.loadBalancerIP || inRanges(ranges, spec.loadBalancerIP));
+  const pool = createPool(state, nodes, ranges, services);
+  // Nobody takes an address from a Service that has it. The status remembers it after a restore.
+  for (const choose of [pool.recorded, pool.published, pool.requested, pool.next]) {
+    for (const service of services) {
+      const owner = keyOf(resources.services, service), choice = plan.has(owner) ? undefined : choose(service);
+      if (choice === undefined) continue;
+      if (choice.ip !== null) pool.take(choice.ip, service);
+      plan.set(owner, { owner, ownerUid: service.metadata.uid, service, ...choice });
+    }
+  }
+  return plan;
+}
+
+type Choice = Pick<Allotment, 'ip' | 'refusal'>;
+type Chooser = (service: Service) => Choice | undefined;
+
+interface Pool extends Record<'recorded' | 'published' | 'requested' | 'next', Chooser> {
+  take(ip: string, service: Service): void;
+}
+
+const granted = (ip: string | undefined): Choice | undefined => (ip === undefined ? undefined : { ip, refusal: null });
+const refused = (reason: string, message: string): Choice => ({ ip: null, refusal: { reason, message } });
+const nameOf = ({ metadata }: Service): string => `Service ${metadata.namespace}/${metadata.name}`;
+
+function createPool(state: State, nodes: readonly Node[], ranges: readonly AddressRange[], services: readonly Service[]): Pool {
+  const records = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
+  const byOwner = Map.groupBy(records.values(), ({ ownerUid }) => ownerUid);
+  const users = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
+  users.set(floatingIpSettingsOf(state).virtualIP ?? '', 'the cluster\'s API');
+  const spokenFor = addressesNamed(state, new Set(services));
+  const canHold = (ip: string): boolean => nodes.some((node) => holdingObstacle(node, ip, 'service') === null);
+  const mayKeep = ({ spec }: Service, ip: string): boolean =>
+    inRanges(ranges, ip) && !users.has(ip) && (spec.loadBalancerIP || ip) === ip;
+  const isTaken = (ip: string): boolean => records.get(ip)?.phase === 'refused';
+  let holdable: readonly string[] | undefined;
+
+  function unheld(what: string, ip: string): Choice {
+    if (nodes.every(isUnreported)) return { ip: null, refusal: null };
+    return refused('NoNodes', `no node can hold ${what} (${describeObstacles(nodes, ip, 'service')})`);
+  }
+
+  return {
+    take: (ip, service) => void users.set(ip, nameOf(service)),
+    recorded: (service) => granted(byOwner.get(service.metadata.uid)?.map(({ metadata }) => metadata.name)
+      .find((ip) => mayKeep(service, ip) && !isTaken(ip))),
+    published: (service) => granted(ingressOf(service).find((ip) => mayKeep(service, ip) && !isTaken(ip))),
+    requested({ spec: { loadBalancerIP: ip } }) {
+      if (!ip) return undefined;
+      if (users.has(ip)) return refused('AddressInUse', `${ip} belongs to ${users.get(ip)}; choose another spec.loadBalancerIP`);
+      if (!canHold(ip)) return unheld(ip, ip);
+      const record = records.get(ip);
+      if (record?.phase !== 'refused') return granted(ip);
+      return { ip, refusal: { reason: 'AddressInUse', message: `${inUseMessage(record)}; choose another spec.loadBalancerIP` } };
+    },
+    next() {
+      holdable ??= addressesIn(ranges).filter(canHold);
+      if (holdable.length === 0) return unheld(`an address of ${formatRanges(ranges)}`, addressesIn(ranges)[0] ?? '');
+      return granted(holdable.find((ip) => !users.has(ip) && !spokenFor.has(ip) && !isTaken(ip)))
+        ?? refused('RangeFull', fullMessage(ranges, [...records.values()]));
+    },
+  };
+}
+
+/** Addresses that Services ask for or got from elsewhere. They are given out only on request. */
+function addressesNamed(state: State, own: ReadonlySet<Service>): ReadonlySet<string> {
+  return new Set(list<Service>(state, resources.services).flatMap((service) => [
+    ...service.spec.externalIPs ?? [],
+    ...service.spec.type === 'LoadBalancer' ? [service.spec.loadBalancerIP ?? '', ...own.has(service) ? [] : ingressOf(service)] : [],
+  ]));
+}
+
+function fullMessage(ranges: readonly AddressRange[], records: readonly FloatingIp[]): string {
+  const hasForeign = records.some(({ phase, metadata }) => phase === 'refused' && inRanges(ranges, metadata.name));
+  return `every address of ${formatRanges(ranges)} is taken${hasForeign ? ', some by other hosts on the LAN' : ''}; `
+    + `delete a load balancer, or extend loadBalancerRange in ${networkSettingsName}`;
+}
