@@ -11,19 +11,39 @@ import type { JobOptions } from '../lab/job.ts';
 import { experimentSchema } from '../lab/model/schema.ts';
 import { executeAll } from '../lab/pool.ts';
 import { describeInputs, writeReport } from '../lab/report.ts';
+import type { Run } from '../lab/results/compare.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
+import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural } from '../output/table.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';
 
-interface Flags { readonly data?: string; readonly out?: string; readonly workers: number }
+interface Flags { readonly data?: string; readonly out?: string; readonly workers: number; readonly fresh?: boolean }
 
 const interruptedStatus = 130, redrawMs = 1_000;
 
 const outOf = ({ name }: Experiment, { out }: Flags): string => out ?? `${name}-results`;
 
-export async function run(file: string, flags: Flags & { readonly fresh?: boolean }): Promise<void> {
-  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags), { runs } = experiment;
+export async function run(file: string, flags: Flags): Promise<void> {
+  const experiment = loadExperiment(file, flags.data);
   console.log(describeInputs(experiment));
+  await executeMissing(experiment, experiment.runs, flags);
+  report(experiment, outOf(experiment, flags));
+}
+
+export async function verify(file: string, flags: Flags & { readonly seeds: number }): Promise<void> {
+  const experiment = loadExperiment(file, flags.data), dir = outOf(experiment, flags);
+  const seeds = experiment.spec.seeds.slice(0, flags.seeds), own = experiment.runs.filter(({ seed }) => seeds.includes(seed));
+  const full = own.map((each) => fullRun(experiment, each));
+  console.log(`${experiment.name}: ${plural(own.length, 'run')} in the lab and the full simulator, ${plural(seeds.length, 'seed')}`);
+  await executeMissing(experiment, [...own, ...full], flags);
+  const [fast = [], slow = []] = [own, full].map((runs) => runs.flatMap((each) => savedResult(dir, each) ?? []));
+  const { text, agree } = compareRankings(fast, slow);
+  console.log(`\n${text}\n\n${agree ? 'The rankings agree.' : 'The rankings differ. With few outages, try more --seeds.'}`);
+  if (!agree) process.exitCode = 1;
+}
+
+async function executeMissing(experiment: Experiment, runs: readonly Run[], flags: Flags): Promise<void> {
+  const dir = outOf(experiment, flags);
   if (flags.fresh === true) for (const each of runs) forgetResult(dir, each);
   const missing = runs.filter((each) => savedResult(dir, each) === null), reused = runs.length - missing.length;
   if (reused > 0) console.error(`Reusing ${plural(reused, 'finished run')} from ${dir}`);
@@ -48,7 +68,6 @@ export async function run(file: string, flags: Flags & { readonly fresh?: boolea
     clearInterval(redraw);
     progress.end();
   });
-  report(experiment, dir);
 }
 
 export function job(file: string, flags: Flags & JobOptions): void {

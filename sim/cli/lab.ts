@@ -24,6 +24,10 @@ export function labCommand(): Command {
   command('run', 'execute the runs that have no result yet, and write tables and plots (the default)')
     .addOption(out).addOption(workers).option('--fresh', 'repeat runs that already have a result')
     .action(async (file, flags) => (await actions()).run(file, flags));
+  command('verify', 'repeat the first seeds in the full simulator, and compare how both rank the policies')
+    .option('--seeds <n>', 'how many of the seeds', integer(1, 1_000), 2)
+    .addOption(out).addOption(workers).option('--fresh', 'repeat runs that already have a result')
+    .action(async (file, flags) => (await actions()).verify(file, flags));
   command('job', 'print an Indexed Job that executes the runs on any Kubernetes cluster')
     .requiredOption('--image <image>', 'an image with this version of shoal on its PATH')
     .option('--shards <n>', 'the number of pods', integer(1, 10_000), 10)

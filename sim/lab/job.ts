@@ -46,14 +46,14 @@ export function jobFor(experiment: Experiment, options: JobOptions): { name: str
 }
 
 /** The experiment first, then its manifests and policies, in their layout below the folder that holds them all. */
-function filesOf({ file, spec }: Experiment): { key: string; path: string; bytes: Buffer }[] {
-  const baseDir = resolve(dirname(file));
-  const manifests = Object.values(spec.workloads).flatMap((workload) => workload.manifests).flatMap((path) => {
+function filesOf({ file, spec, points }: Experiment): { key: string; path: string; bytes: Buffer }[] {
+  const baseDir = resolve(dirname(file)), specs = [spec, ...[...points?.values() ?? []].map(({ experiment }) => experiment.spec)];
+  const manifests = specs.flatMap(({ workloads }) => Object.values(workloads)).flatMap((each) => each.manifests).flatMap((path) => {
     if (isAbsolute(path)) throw new BadInput(`${path} would not be found in a pod; make it relative to ${file}`);
     const cwd = resolve(baseDir, path);
     return statSync(cwd).isFile() ? cwd : globSync('*.{yaml,yml,json}', { cwd }).map((name) => resolve(cwd, name));
   });
-  const policies = Object.values(spec.policies).flatMap((policy) => policyFiles(policy, baseDir));
+  const policies = specs.flatMap((each) => Object.values(each.policies)).flatMap((policy) => policyFiles(policy, baseDir));
   const paths = [...new Set([resolve(file), ...manifests, ...policies])];
   if (paths.reduce((sum, path) => sum + statSync(path).size, 0) > labLimits.jobFilesBytesMax) {
     throw new BadInput("the manifests and policies exceed a ConfigMap's 1 MiB; put large programs on the image's PATH");

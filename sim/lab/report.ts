@@ -7,15 +7,16 @@ import type { Experiment } from './experiment/load.ts';
 import type { MetricName } from './model/metrics.ts';
 import { version } from './model/version.ts';
 import { caseName, caseTitle, compare } from './results/compare.ts';
-import type { RunResult } from './results/compare.ts';
+import type { Comparison, RunResult } from './results/compare.ts';
 import { comparisonPlot, curvePlot } from './results/plots.ts';
 import { confidence } from './results/statistics.ts';
 import { writeWhole } from './results/store.ts';
-import { comparisonText, csvFiles } from './results/text.ts';
+import { sweepPlot, tradeoffPlot } from './results/sweep-plots.ts';
+import { comparisonText, csvFiles, tradeoffText } from './results/text.ts';
 
 /** Returns the summary for the terminal. */
 export function writeReport(experiment: Experiment, results: readonly RunResult[], dir: string): string {
-  const { name, source, spec, traces, notes } = experiment, comparisons = compare(results);
+  const { name, source, spec, traces, notes, points } = experiment, comparisons = compare(results);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
   const record = {
     name, version, source, seeds: spec.seeds, traces, notes, confidence, comparisons,
@@ -27,16 +28,37 @@ export function writeReport(experiment: Experiment, results: readonly RunResult[
   for (const [prefix, runs] of Map.groupBy(results, caseName)) {
     const first = runs[0] as RunResult, fill = experiment.workloads.get(first.workload)?.fill;
     const caveats = spec.failures[first.failures]?.trace === undefined ? [] : [syntheticDomainsNote];
-    const usual: MetricName[] = fill === undefined ? ['unavailability', 'downtime'] : [`${fill.resource}Allocated`];
-    write(`${prefix}_curve.svg`, curvePlot(runs, caveats));
+    const find = (metric: MetricName): Comparison | undefined => comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
+    const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
+    const warningsOf = (names: readonly MetricName[]): string[] =>
+      [...new Set(names.flatMap((metric) => find(metric)?.warnings ?? []))].map((warning) => `Warning: ${warning}`);
+    write(`${prefix}_curve.svg`, curvePlot(runs, [...caveats, ...warningsOf(['unavailability'])]));
     sections.push(`== ${caseTitle(first)}`);
-    for (const metric of spec.metrics ?? usual) {
-      const comparison = comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
+    for (const metric of shown) {
+      const comparison = find(metric), remarks = [...caveats, ...warningsOf([metric])];
       sections.push(comparison === undefined ? `${metric} does not apply here.` : comparisonText(comparison));
-      if (comparison !== undefined) write(`${prefix}_${metric}.svg`, comparisonPlot(comparison, runs, caveats));
+      if (comparison === undefined) continue;
+      write(`${prefix}_${metric}.svg`, spec.sweep === undefined || points === undefined
+        ? comparisonPlot(comparison, runs, remarks) : sweepPlot(comparison, spec.sweep.setting, points, remarks));
     }
+    const axes = spec.sweep?.tradeoff ?? (shown.includes('needlessEvictions') ? ['needlessEvictions', 'downtime'] as const : []);
+    const [across, up] = axes.map(find);
+    if (across !== undefined && up !== undefined && across.policies.length > 1) {
+      sections.push(tradeoffText(across, up));
+      write(`${prefix}_tradeoff.svg`, tradeoffPlot(across, up, points, [...caveats, ...warningsOf(axes)]));
+    } else if (spec.sweep !== undefined) {
+      sections.push(`No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`);
+    }
+    sections.push(...warningsOf([...shown, ...axes]));
   }
   return sections.join('\n\n');
+}
+
+/** The costs of failover and of priorities are shown where they arise. */
+function usualMetrics(runs: readonly RunResult[]): MetricName[] {
+  const extras = (['needlessEvictions', 'preemptions', 'priorityDowntime'] as const).filter((metric) =>
+    runs.some(({ metrics }) => (metric === 'needlessEvictions' ? (metrics[metric] ?? 0) > 0 : metric in metrics)));
+  return ['unavailability', 'downtime', ...extras];
 }
 
 /** What was read, and what was left out. */

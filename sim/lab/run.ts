@@ -2,7 +2,6 @@
 
 import { dirname } from 'node:path';
 import { builtInPolicies, gpuRequestOf } from '../../actors/leader/scheduler/policies.ts';
-import { assert } from '../../cluster/assert.ts';
 import type { Random } from '../../cluster/random.ts';
 import { loadPolicy } from '../policy/load.ts';
 import { LabCluster } from './engine/cluster.ts';
@@ -10,20 +9,18 @@ import { createFgd } from './engine/fgd.ts';
 import { runFill } from './engine/fill.ts';
 import { deviceOptions } from './engine/gpus.ts';
 import type { DeviceChooser } from './engine/gpus.ts';
-import { Timeline } from './engine/timeline.ts';
-import { drawOutages } from './experiment/failures.ts';
+import { stopsEvictions, Timeline } from './engine/timeline.ts';
+import { drawOutages, isRandom, nodesInTwoOutages } from './experiment/failures.ts';
+import { partsOf } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
 import { drawReplicas } from './experiment/workload.ts';
 import { randomFor } from './model/distribution.ts';
 import type { Run, RunResult } from './results/compare.ts';
 
 export async function executeRun(experiment: Experiment, run: Run): Promise<RunResult> {
-  const { duration: durationMs, startup: startupMs, detection: detectionMs, policies } = experiment.spec;
-  const nodes = experiment.clusters.get(run.cluster), workload = experiment.workloads.get(run.workload);
-  const failures = experiment.failures.get(run.failures), settings = policies[run.policy];
-  assert(nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
-    'a run names parts of its experiment');
-  const { seed } = run, { scheduler, timings, spread } = settings;
+  const { spec, nodes, workload, failures, settings } = partsOf(experiment, run), { seed } = run;
+  const { duration: durationMs, startup: startupMs, detection: detectionMs, images, concurrency } = spec;
+  const { scheduler, timings, spread, preemption } = settings;
   const replicas = drawReplicas(workload, seed, durationMs);
   const name = typeof scheduler === 'string' ? scheduler : scheduler.policy;
   const fgd = name === 'fgd' ? createFgd(replicas) : null;
@@ -34,8 +31,13 @@ export async function executeRun(experiment: Experiment, run: Run): Promise<RunR
     const cluster = new LabCluster(nodes, { policy, seed, spread, chooseDevices });
     const { fill } = workload;
     if (fill !== undefined) return { ...run, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
-    const timeline = new Timeline(cluster, { durationMs, startupMs, detectionMs, timings });
-    return { ...run, ...timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs)) };
+    const timeline = new Timeline(cluster, {
+      durationMs, startupMs, detectionMs, timings, images, concurrency, preemption, briefOutageMs: spec.briefOutage,
+    });
+    const measurement = timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs));
+    if (!isRandom(failures)) return { ...run, ...measurement };
+    const evidence = timeline.evidence(), canHalt = stopsEvictions(nodesInTwoOutages(failures, nodes), nodes.length);
+    return { ...run, ...measurement, evidence: { ...evidence, halts: canHalt ? evidence.halts : null } };
   } finally {
     close();
   }

@@ -9,7 +9,8 @@ import { executeRun } from './run.ts';
 export type WorkerReply = RunResult | { readonly badInput: string };
 
 parentPort?.on('message', async (run: Run) => {
-  const reply: WorkerReply = await executeRun(workerData as Experiment, run).catch((error: unknown) => {
+  const execute = run.full === true ? (await import('./verify/simulate.ts')).simulateRun : executeRun;
+  const reply: WorkerReply = await execute(workerData as Experiment, run).catch((error: unknown) => {
     if (error instanceof BadInput) return { badInput: error.message };
     throw error;
   });

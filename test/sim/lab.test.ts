@@ -19,6 +19,7 @@ import { drawMs, randomFor } from '../../sim/lab/model/distribution.ts';
 import { compare } from '../../sim/lab/results/compare.ts';
 import { criticalT, meanOf } from '../../sim/lab/results/statistics.ts';
 import { executeRun } from '../../sim/lab/run.ts';
+import { compareRankings } from '../../sim/lab/verify/verify.ts';
 import { loadPolicy } from '../../sim/policy/load.ts';
 import { apart, asking, host, spread, term } from '../unit/actors/leader/scheduler/placement-world.ts';
 
@@ -68,6 +69,80 @@ test('failed nodes are evicted in batches', async () => {
     failures: { faults: [kill('zone a')] }, policy: { timings: { evictionInterval } },
   })).downtime;
   assert.equal([await downtime('0s'), await downtime('60s')], [15, 75]);
+});
+
+test('pauses and partitions pass without a restart, and evictions in them are needless', async () => {
+  const outage = async (action, length, toleration, more) => {
+    const faults = [{ at: '100s', [action]: 'node node-1', for: length }];
+    const { downtime, needlessEvictions } = await measure({ failures: { faults }, startup: '30s', policy: { timings: { toleration }, scheduler: { ties: 'name' } }, ...more });
+    return [downtime, needlessEvictions];
+  };
+  assert.equal(await outage('pause', '4s', '1s'), [0, 0]);
+  assert.equal(await outage('pause', '20s', '60s'), [20 - 5, 0]);
+  assert.equal(await outage('crash', '20s', '1s'), [1 + 30, 1]);
+  assert.equal(await outage('isolate', '20s', '60s'), [20, 0]);
+  assert.equal(await outage('isolate', '20s', '1s'), [5 + 1 + 30, 1]);
+  assert.equal(await outage('isolate', '20s', '1s', { briefOutage: '19s' }), [36, 0]);
+  const flapping = async (up) => (await measure({
+    failures: { faults: ['100s', `${108 + up}s`].map((at, i) => ({ at, isolate: 'node node-1', for: i === 0 ? '8s' : '15s' })) },
+  })).podsMoved;
+  assert.equal([await flapping(10), await flapping(60)], [0, 1]);
+  const { clusters, failures } = load({ nodes: [{}], failures: { random: [{ uptime: '100s', downtime: '25s', flap: { down: '8s', up: '2s' } }] } });
+  assert.equal(drawOutages(failures.get('f'), clusters.get('c'), 1, 200_000).map(({ untilMs }) => untilMs / 1000), [108, 118, 125]);
+});
+
+test('pulls and start-ups compete on a node, and an image is pulled once', async () => {
+  const recovery = async (concurrency, image) => (await measure({
+    nodes: [{ count: 2, cpu: 4 }], images: [{ pull: '20s' }], concurrency, failures: { faults: [kill('node node-1')] },
+    workload: { services: [{ name: 's', count: 2, cpu: 1, image }] }, policy: { scheduler: 'packing' },
+  })).recovery;
+  assert.is(await recovery({}), 10 + 20 + 5);
+  assert.is(await recovery({ pulls: 1 }), (35 + 55) / 2);
+  assert.is(await recovery({ pulls: 1 }, 'same'), 35);
+  assert.is(await recovery({ startups: 1 }), (35 + 40) / 2);
+});
+
+test('a pod of higher priority preempts for CPU or a GPU', async () => {
+  for (const request of [{ cpu: 3 }, { gpu: 0.6 }]) {
+    const run = async (policy, more) => {
+      const { preemptions, priorityDowntime } = await measure({
+        nodes: [{ count: 2, resources: { 'nvidia.com/gpu': 1 } }], failures: { faults: [kill('node node-1', '200s')] }, policy,
+        workload: { services: [{ name: 'batch', ...request }, { name: 'web', priority: 10, ...request, ...more }] },
+      });
+      return [preemptions, priorityDowntime];
+    };
+    assert.equal([await run({}), await run({ preemption: false }), await run({}, { preemptionPolicy: 'Never' })], [[1, 15], [0, 205], [0, 205]]);
+  }
+});
+
+test('a sweep varies a timing or any field', async () => {
+  const downtimes = (setting, values) => {
+    const experiment = load({ sweep: { setting, values }, failures: { faults: [kill('node node-1')] } });
+    return Promise.all(experiment.runs.map(async (run) => `${run.policy} ${(await executeRun(experiment, run)).metrics.downtime}`));
+  };
+  assert.equal(await downtimes('toleration', ['1s', '5m']), ['p@1s 11', 'p@5m 310']);
+  assert.equal(await downtimes('workloads.*.services[0].minReady', [1, 2]), ['p@1 0', 'p@2 15']);
+  assert.throws(() => downtimes('toleration', ['1s', 5]), /e.yaml:\d+: sweep.values\[1\]: .*expected a duration/);
+  assert.throws(() => downtimes('policies.q.preemption', [true, false]), /names none of the policies/);
+});
+
+test('intervals stay possible, and few or dominant outages are warned of', () => {
+  const judge = (evidence) => compare([0, 0, 130].map((downtime, seed) => ({ policy: 'p', seed, metrics: { downtime }, evidence })))[0];
+  const { interval, percentiles } = judge().policies[0];
+  assert.equal([interval[0], percentiles.p50, percentiles.p95, judge().warnings], [0, 0, 130, []]);
+  const even = { outages: 100, halts: null, costs: { downtime: [100, 100] } };
+  assert.equal(judge(even).warnings, []);
+  assert.match(judge({ ...even, outages: 10 }).warnings[0], 'only 30 outages');
+  assert.match(judge({ ...even, costs: { downtime: [100, 10_000] } }).warnings[0], 'about 3 of the 300 outages');
+  assert.match(judge({ ...even, halts: 0 }).warnings[0], 'overlapping outages');
+});
+
+test('verify repeats runs in the full simulator, and notices another ranking', () => {
+  const faults = [{ at: '2s', isolate: 'node node-2', for: '10s' }], sweep = { setting: 'toleration', values: ['1s', '60s'] };
+  const file = write('v.yaml', specOf({ failures: { faults }, sweep, duration: '30s', startup: '15s' }));
+  assert.match(lab(['verify', file, '--out', join(dir, 'v'), '--workers=1']).stdout, 'Simulator: p@60s < p@1s');
+  const results = (...values) => values.map((downtime, i) => ({ policy: `p${i}`, seed: 1, metrics: { downtime } }));
+  assert.equal([[11, 30], [30, 11], [20, 20]].map((full) => compareRankings(results(10, 20), results(...full)).agree), [true, false, false]);
 });
 
 test('tasks wait for room, and maxPerNode holds', async () => {
@@ -185,7 +260,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
     .map((name) => [name, readFileSync(join(folder, name), 'utf8')]);
   assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
   const whole = files(out), { runs } = loadExperiment(file);
-  assert.is(whole.length, 7);
+  assert.is(whole.length, 9);
   assert.not.match(whole.join(), /NaN|undefined|Infinity/);
   write(`out/runs/${runs[0].id}.json`, '{"id": "torn');
   assert.match(lab([file, '--out', out]).stderr, 'Reusing 7 finished runs');
@@ -207,7 +282,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
 });
 
 test('the examples that need no trace load', () => {
-  assert.equal(['zones', 'scale'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length), [50, 1]);
+  assert.equal(['zones', 'scale', 'toleration'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length), [50, 1, 1_200]);
 });
 
 test.run();

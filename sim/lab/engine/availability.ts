@@ -4,27 +4,46 @@ import type { Measurement } from '../model/metrics.ts';
 import type { Service } from '../model/types.ts';
 import { allocationMetrics } from './cluster.ts';
 import type { Amounts } from './cluster.ts';
+import { OutageLedger } from './ledger.ts';
+
+interface Counts { wanted: number; ready: number; downMs: number; sinceMs: number; outage: number | null }
+
+const isDown = ({ minReady }: Service, { ready, wanted }: Counts): boolean => ready < Math.min(minReady, wanted);
 
 export class Availability {
-  readonly #services = new Map<string, { wanted: number; ready: number }>();
+  readonly ledger = new OutageLedger();
+  readonly #services = new Map<string, Counts>();
+  readonly #down = new Set<Counts>();
   readonly #now = { wanted: 0, missing: 0, down: 0 };
   /** Each quantity times the milliseconds for which it held. */
   readonly #sums = { ms: 0, wanted: 0, missing: 0, down: 0, cpu: 0, gpu: 0 };
 
   get missingMs(): number { return this.#sums.missing; }
 
-  change(service: Service | null, wanted: number, ready: number): void {
+  /** `outage` is the one to blame if the service goes down. */
+  change(service: Service | null, wanted: number, ready: number, outage: number | null = null): void {
     this.#now.wanted += wanted;
     this.#now.missing += wanted - ready;
     if (service === null) return;
-    const counts = this.#services.get(service.name) ?? { wanted: 0, ready: 0 };
-    const isDown = (): number => Number(counts.ready < Math.min(service.minReady, counts.wanted));
+    const counts = this.#services.get(service.name) ?? { wanted: 0, ready: 0, downMs: 0, sinceMs: 0, outage };
     this.#services.set(service.name, counts);
-    this.#now.down -= isDown();
     counts.wanted += wanted;
     counts.ready += ready;
-    this.#now.down += isDown();
+    if (isDown(service, counts) === this.#down.has(counts)) return;
+    if (this.#down.delete(counts)) this.#settle(counts);
+    else this.#down.add(Object.assign(counts, { sinceMs: this.#sums.ms, outage }));
+    this.#now.down = this.#down.size;
   }
+
+  #settle(counts: Counts): void {
+    const ms = this.#sums.ms - counts.sinceMs;
+    counts.downMs += ms;
+    counts.sinceMs = this.#sums.ms;
+    this.ledger.charge('downtime', counts.outage, ms);
+  }
+
+  /** In seconds, as of the last call of `metrics`. */
+  downtimeOf(service: string): number { return (this.#services.get(service)?.downMs ?? 0) / 1000; }
 
   advance(ms: number, allocated: Amounts): void {
     this.#sums.ms += ms;
@@ -33,6 +52,7 @@ export class Availability {
   }
 
   metrics(capacity: Amounts): Measurement['metrics'] {
+    for (const counts of this.#down) this.#settle(counts);
     const { ms, wanted, missing, down, cpu, gpu } = this.#sums, services = this.#services.size;
     return {
       unavailability: wanted === 0 ? 0 : (100 * missing) / wanted,

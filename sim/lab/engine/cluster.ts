@@ -5,6 +5,8 @@ import { placePod, prepareChecks } from '../../../actors/leader/scheduler/placem
 import { content } from '../../../actors/leader/scheduler/plugin.ts';
 import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';
 import { gpuRequestOf, gpuResource } from '../../../actors/leader/scheduler/policies.ts';
+import { preemptAmong } from '../../../actors/leader/scheduler/preemption.ts';
+import type { VictimSource } from '../../../actors/leader/scheduler/preemption.ts';
 import { profileOf } from '../../../actors/leader/scheduler/profile.ts';
 import type { Profile } from '../../../actors/leader/scheduler/profile.ts';
 import { assumePod, createView, forgetPod, updateView } from '../../../actors/leader/scheduler/view.ts';
@@ -15,6 +17,7 @@ import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { candidateOf } from '../../../cluster/objects/requests.ts';
 import type { Candidate } from '../../../cluster/objects/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
+import { rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { hash32 } from '../../../cluster/random.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
@@ -52,6 +55,7 @@ export class LabCluster {
   readonly #profile: Profile;
   readonly #options: ClusterOptions;
   readonly #prototypes = new Map<Template, Candidate>();
+  readonly #bindings = new Map<ObjectKey, Binding>();
   #pods = 0;
 
   constructor(nodes: readonly ScenarioNode[], options: ClusterOptions) {
@@ -74,9 +78,10 @@ export class LabCluster {
     updateView(this.#view, { type: 'MODIFIED', key, object, previous: null, revision: revision(0) });
   }
 
-  /** Schedules a new pod. */
-  place(template: Template): Binding | Rejection {
-    const candidate = this.#newPod(template), { pod } = candidate;
+  /** Schedules a new pod, on the nominated node if it fits there. Preemption spares the pods that were placed first. */
+  place(template: Template, nowMs = 0, nominatedNodeName?: string): Binding | Rejection {
+    const fresh = this.#newPod(template, nowMs), { pod } = fresh;
+    const candidate = nominatedNodeName === undefined ? fresh : { ...fresh, pod: { ...pod, status: { nominatedNodeName } } };
     const placement = placePod(candidate, this.#view, this.#profile);
     if (placement.node === null) return placement;
     const { node } = placement, { chooseDevices = tightestDevices } = this.#options;
@@ -85,8 +90,24 @@ export class LabCluster {
       devices: chooseDevices(candidate, this.#view.nodes.get(node) as NodeView),
     };
     assumePod(this.#view, binding.key, pod, node);
+    this.#bindings.set(binding.key, binding);
     this.#account(binding, 1);
     return binding;
+  }
+
+  /** The pods that the real scheduler would preempt for a new pod, or null if that wouldn't help. */
+  victimsFor(template: Template): { readonly node: string; readonly victims: readonly Binding[] } | null {
+    const view = this.#view, bindingOf = (pod: Pod): Binding => this.#bindings.get(keyOf(resources.pods, pod)) as Binding;
+    const source: VictimSource = {
+      podsOn: (node) => [...view.podsByNode.get(node) ?? []].flatMap((key) => view.pods.get(key)?.pod ?? []),
+      budgetsOf: () => [],
+      count(trial, pod, sign) {
+        const { gpu, devices } = bindingOf(pod);
+        if (gpu > 0) trial.gpus = adjusted(trial.gpus ?? [], devices, -sign * perDevice(gpu));
+      },
+    };
+    const room = preemptAmong(this.#prototypeOf(template), view, source, this.#profile);
+    return room === null ? null : { node: room.node, victims: room.victims.map(bindingOf) };
   }
 
   /** Whether one of these nodes passes the filters. Much cheaper than a search of the whole cluster. */
@@ -98,6 +119,7 @@ export class LabCluster {
 
   remove(binding: Binding): void {
     forgetPod(this.#view, binding.key);
+    this.#bindings.delete(binding.key);
     this.#account(binding, -1);
   }
 
@@ -117,10 +139,10 @@ export class LabCluster {
     return prototype;
   }
 
-  #newPod(template: Template): Candidate {
+  #newPod(template: Template, nowMs: number): Candidate {
     const prototype = this.#prototypeOf(template), { pod } = prototype;
     const name = `pod-${this.#pods += 1}`, uid = `${hash32(this.#options.seed, this.#pods)}-${name}`;
-    return { ...prototype, pod: { ...pod, metadata: { ...pod.metadata, name, uid } } };
+    return { ...prototype, pod: { ...pod, metadata: { ...pod.metadata, name, uid, creationTimestamp: rfc3339(nowMs) } } };
   }
 }
 
@@ -150,7 +172,7 @@ function nodeObject({ name, labels, taints, capacity }: ScenarioNode, ready: boo
   };
 }
 
-function podObject({ service, namespace, labels, spec }: Template, topologyKey: string | undefined): Pod {
+export function podObject({ service, namespace, labels, spec }: Template, topologyKey: string | undefined): Pod {
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { ...unstored, name: '', namespace, labels }, spec };
   if (service === null) return pod;
   const { name, maxPerNode } = service;

@@ -30,7 +30,7 @@ interface NodeState {
 
 export function createFgd(workload: readonly Replica[]): Fgd {
   const classes = classesOf(workload), states = new Map<string, NodeState>();
-  const latest = new Map<PolicyNode, { readonly gpus: PolicyNode['gpus']; readonly state: NodeState }>();
+  const latest = new WeakMap<PolicyNode, { readonly gpus: PolicyNode['gpus']; readonly state: NodeState }>();
 
   function stateOf(node: PolicyNode): NodeState {
     const freeCpu = node.allocatable.cpuMilli - node.used.cpuMilli, known = latest.get(node);

@@ -1,28 +1,41 @@
-// A discrete-event run. A node that fails takes its replicas down at once, becomes NotReady after the detection
-// time, and loses them after their toleration. The control plane is always available and takes no time.
+// A discrete-event run. A node that falls silent becomes NotReady after the detection time, and loses its replicas
+// after their toleration. Until then they are down at once if the node is off or cut off, and keep serving if only its
+// peer has stopped. The control plane is always available and takes no time.
 
 import { policyPlugin } from '../../../actors/leader/scheduler/profile.ts';
 import { filters } from '../../../actors/leader/scheduler/filters.ts';
+import { createFlapTracker } from '../../../actors/replication/flaps.ts';
 import { Heap } from '../../../cluster/heap.ts';
+import { peerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { tolerates } from '../../../cluster/objects/taints.ts';
 import type { Toleration } from '../../../cluster/objects/types.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { labLimits } from '../model/limits.ts';
-import type { Measurement } from '../model/metrics.ts';
+import type { Evidence, Measurement } from '../model/metrics.ts';
+import type { ExperimentSpec } from '../model/schema.ts';
 import type { Outage, Replica, Template } from '../model/types.ts';
 import { Availability } from './availability.ts';
 import { unreachable } from './cluster.ts';
 import type { Binding, LabCluster } from './cluster.ts';
 import { evictionBatches } from './eviction-batches.ts';
 import type { BatchGate } from './eviction-batches.ts';
+import { needlessTest } from './needless.ts';
+import { Starter, startTimesFor } from './starter.ts';
+import type { Cancel, Concurrency, StartTimes } from './starter.ts';
 
 export interface TimelineOptions {
   readonly durationMs: number;
   readonly startupMs: number;
   readonly detectionMs: number;
   readonly timings: Timings;
+  readonly images?: ExperimentSpec['images'];
+  readonly concurrency?: Concurrency;
+  readonly preemption?: boolean;
+  /** Evictions in outages up to this length are needless. */
+  readonly briefOutageMs?: number;
 }
 
 interface Host {
@@ -30,6 +43,14 @@ interface Host {
   readonly slots: Set<Slot>;
   /** Outages in progress; they may overlap. */
   outages: number;
+  /** Those of them that keep clients from its pods. */
+  cuts: number;
+  readonly starter: Starter;
+  /** When it last fell silent, and whether it has lost power since. */
+  silentSinceMs: number;
+  wasKilled: boolean;
+  /** The outage that its costs are charged to. */
+  cause: number | null;
   /** Counts changes between up and down, which cancel the host's timers. */
   epoch: number;
   /** The epoch in which it joined a batch of evictions. */
@@ -40,7 +61,14 @@ interface Host {
 interface Slot {
   readonly template: Template;
   binding: Binding | null;
+  /** Its containers are on their way up, or have started up. */
+  starting: Cancel | null;
+  started: boolean;
+  /** The API calls it ready. */
+  listed: boolean;
+  /** Clients can use it. */
   ready: boolean;
+  cause: number | null;
   /** When a failure took it down, until it has recovered. */
   lostAtMs: number | null;
 }
@@ -48,6 +76,8 @@ interface Slot {
 interface Timer { readonly atMs: number; readonly order: number; readonly run: () => void }
 
 const hourMs = 3_600_000;
+/** Gossip doesn't notice a shorter silence. */
+const suspicionMs = limits.probeIntervalMs + limits.probeTimeoutMs;
 const helpedByBinding = new Set([
   policyPlugin, ...filters.filter(({ helpedBy }) => helpedBy({ type: 'podChanged' })).map(({ name }) => name),
 ]);
@@ -68,7 +98,14 @@ export class Timeline {
   readonly #changed = new Set<string>();
   /** Evictions that wait because too many nodes are down. */
   readonly #deferred = new Set<Slot>();
-  readonly #totals = { timers: 0, moved: 0, unplaced: 0, losses: 0, lostMs: 0 };
+  readonly #totals = { timers: 0, moved: 0, unplaced: 0, losses: 0, lostMs: 0, needless: 0, preempted: 0, halts: 0 };
+  readonly #startTimesOf: (template: Template) => StartTimes;
+  readonly #flaps = createFlapTracker();
+  readonly #causes = new Set<number>();
+  #latestCause: number | null = null;
+  #isNeedless = needlessTest([], 0);
+  /** Ascending. */
+  #priorities: readonly number[] = [];
   #nowMs = 0;
   #started = false;
 
@@ -76,25 +113,45 @@ export class Timeline {
     this.#cluster = cluster;
     this.#options = options;
     this.#batchWaitMs = evictionBatches(cluster.nodes.length, options.timings.evictionIntervalSeconds * 1000);
-    this.#hosts = new Map(cluster.nodes.map((node) => [node.name, { node, slots: new Set(), outages: 0, epoch: 0 }]));
+    this.#startTimesOf = startTimesFor(options.images ?? [], options.startupMs);
+    const after = (ms: number, run: () => void): void => this.#at(this.#nowMs + ms, run);
+    this.#hosts = new Map(cluster.nodes.map((node) => [node.name, {
+      node, slots: new Set(), outages: 0, cuts: 0, epoch: 0, silentSinceMs: 0, wasKilled: false, cause: null,
+      starter: new Starter(options.concurrency ?? {}, after),
+    }]));
   }
 
   /** Replicas wanted from the start are placed and ready before time begins. */
   run(replicas: readonly Replica[], outages: readonly Outage[]): Measurement {
+    this.#priorities = [...new Set(replicas.map(priorityOf))].sort((a, b) => a - b);
+    this.#isNeedless = needlessTest(outages, this.#options.briefOutageMs ?? 0);
     for (const replica of replicas) {
       if (replica.untilMs > replica.fromMs) this.#at(replica.fromMs, () => this.#arrive(replica));
     }
     this.#runUntil(0);
     this.#started = true;
-    for (const { node, fromMs } of outages) this.#at(fromMs, () => this.#fail(this.#host(node)));
-    for (const { node, untilMs } of outages) this.#at(untilMs, () => this.#repair(this.#host(node)));
+    for (const outage of outages) this.#at(outage.fromMs, () => this.#fail(outage));
+    for (const outage of outages) this.#at(outage.untilMs, () => this.#repair(outage));
     const { durationMs } = this.#options, [unit, unitMs] = timeUnitFor(durationMs), points: [number, number][] = [];
     for (let point = 0; point <= labLimits.curvePoints; point++) {
       this.#runUntil(Math.round((durationMs * point) / labLimits.curvePoints));
       points.push([this.#nowMs / unitMs, this.#availability.missingMs / hourMs]);
     }
     const curve = { xLabel: `Time (${unit})`, yLabel: 'Replica-hours lost so far', points };
-    return { metrics: this.#finish(), curve };
+    return { metrics: { ...this.#finish(), ...this.#priorityMetrics(replicas) }, curve };
+  }
+
+  evidence(): Evidence {
+    return { outages: this.#causes.size, halts: this.#totals.halts, costs: this.#availability.ledger.moments() };
+  }
+
+  #priorityMetrics(replicas: readonly Replica[]): Measurement['metrics'] {
+    if (this.#priorities.length < 2) return {};
+    const served = replicas.filter(({ template }) => template.service !== null);
+    const highest = served.reduce((most, replica) => Math.max(most, priorityOf(replica)), -Infinity);
+    const names = new Set(served.filter((each) => priorityOf(each) === highest).map(({ template }) => template.service?.name));
+    const seconds = [...names].reduce((sum, name = '') => sum + this.#availability.downtimeOf(name), 0);
+    return { preemptions: this.#totals.preempted, ...names.size === 0 ? {} : { priorityDowntime: seconds / names.size } };
   }
 
   /** The services of the pods on each node. */
@@ -109,6 +166,7 @@ export class Timeline {
     const { moved, unplaced, losses, lostMs } = this.#totals;
     return {
       ...this.#availability.metrics(this.#cluster.capacity), podsMoved: moved, unplaced: unplaced + this.#pending.size,
+      needlessEvictions: this.#totals.needless,
       ...losses === 0 ? {} : { recovery: lostMs / losses / 1000 },
     };
   }
@@ -141,13 +199,16 @@ export class Timeline {
     const changed = [...this.#changed];
     this.#changed.clear();
     for (const [template, spansNodes] of changed.length === 0 ? [] : this.#blocked) {
-      if (spansNodes || this.#cluster.fitsOnAny(template, changed)) this.#blocked.delete(template);
+      if (spansNodes || this.#mayPreempt(template) || this.#cluster.fitsOnAny(template, changed)) this.#blocked.delete(template);
     }
     for (let again = true; again;) {
       again = false;
-      for (const slot of this.#pending) {
+      const queue = this.#priorities.length < 2 ? this.#pending : [...this.#pending].sort((a, b) => priorityOf(b) - priorityOf(a));
+      for (const slot of queue) {
         if (this.#blocked.has(slot.template)) continue;
-        const result = this.#cluster.place(slot.template);
+        let result = this.#cluster.place(slot.template, this.#nowMs);
+        const freed = result.node === null ? this.#preemptFor(slot.template) : null;
+        if (freed !== null) result = this.#cluster.place(slot.template, this.#nowMs, freed);
         if (result.node === null) {
           this.#blocked.set(slot.template, result.filters.some((name) => helpedByBinding.has(name)));
         } else {
@@ -159,8 +220,29 @@ export class Timeline {
     }
   }
 
+  #mayPreempt(template: Template): boolean {
+    return this.#options.preemption !== false && priorityOf({ template }) > (this.#priorities[0] ?? 0);
+  }
+
+  /** Returns the node where it made room. Victims stop at once. */
+  #preemptFor(template: Template): string | null {
+    const room = this.#mayPreempt(template) ? this.#cluster.victimsFor(template) : null;
+    if (room === null) return null;
+    for (const slot of this.#host(room.node).slots) {
+      if (!room.victims.includes(slot.binding as Binding)) continue;
+      this.#displace(slot, this.#latestCause);
+      this.#totals.preempted += 1;
+      this.#availability.ledger.charge('preemptions', this.#latestCause, 1);
+    }
+    // The victims may have left more room than the pod needs.
+    for (const blocked of this.#blocked.keys()) if (this.#cluster.fitsOnAny(blocked, [room.node])) this.#blocked.delete(blocked);
+    return room.node;
+  }
+
   #arrive({ template, untilMs }: Replica): void {
-    const slot: Slot = { template, binding: null, ready: false, lostAtMs: null };
+    const slot: Slot = {
+      template, binding: null, starting: null, started: false, listed: false, ready: false, cause: null, lostAtMs: null,
+    };
     this.#availability.change(template.service, 1, 0);
     this.#pending.add(slot);
     this.#at(untilMs, () => {
@@ -182,6 +264,7 @@ export class Timeline {
 
   #unbind(slot: Slot): void {
     if (slot.binding === null) return;
+    stop(slot);
     this.#cluster.remove(slot.binding);
     this.#host(slot.binding.node).slots.delete(slot);
     this.#changed.add(slot.binding.node);
@@ -189,48 +272,107 @@ export class Timeline {
     this.#deferred.delete(slot);
   }
 
+  #displace(slot: Slot, cause: number | null): void {
+    this.#unbind(slot);
+    this.#setReady(slot, false, cause);
+    this.#pending.add(slot);
+  }
+
   #start(slot: Slot, host: Host): void {
-    const becomeReady = (): void => {
-      if (!host.slots.has(slot)) return;
-      slot.ready = true;
-      this.#availability.change(slot.template.service, 0, 1);
-      this.#endLoss(slot);
+    const times = this.#startTimesOf(slot.template);
+    const finish = (): void => {
+      slot.starting = null;
+      slot.started = true;
+      this.#refresh(slot, host);
     };
-    if (this.#started) this.#unlessChanged(host, this.#options.startupMs, becomeReady);
-    else becomeReady();
+    if (this.#started) {
+      slot.starting = host.starter.start(times, finish);
+    } else {
+      host.starter.preload(times);
+      finish();
+    }
+  }
+
+  /** A silent node can't report that a pod has become ready. */
+  #refresh(slot: Slot, host: Host): void {
+    if (host.outages === 0) slot.listed = slot.started;
+    this.#setReady(slot, slot.listed && host.cuts === 0, host.cause);
+  }
+
+  #setReady(slot: Slot, ready: boolean, cause: number | null): void {
+    if (slot.ready === ready) return;
+    slot.ready = ready;
+    this.#availability.change(slot.template.service, 0, ready ? 1 : -1, cause);
+    if (ready) this.#endLoss(slot);
+    else Object.assign(slot, { lostAtMs: this.#nowMs, cause });
   }
 
   #endLoss(slot: Slot): void {
     if (slot.lostAtMs === null) return;
     this.#totals.losses += 1;
+    this.#availability.ledger.charge('unavailability', slot.cause, this.#nowMs - slot.lostAtMs);
     this.#totals.lostMs += this.#nowMs - slot.lostAtMs;
     slot.lostAtMs = null;
   }
 
-  #fail(host: Host): void {
-    if (++host.outages > 1) return;
-    host.epoch += 1;
+  #fail(outage: Outage): void {
+    const host = this.#host(outage.node), isKill = (outage.action ?? 'kill') === 'kill';
+    this.#causes.add(host.cause = this.#latestCause = outage.sinceMs ?? outage.fromMs);
+    host.wasKilled = isKill || (host.outages > 0 && host.wasKilled);
+    host.outages += 1;
+    if (cutsOff(outage)) host.cuts += 1;
     for (const slot of host.slots) {
-      if (!slot.ready) continue;
-      slot.ready = false;
-      slot.lostAtMs = this.#nowMs;
-      this.#availability.change(slot.template.service, 0, -1);
+      if (isKill) stop(slot);
+      this.#refresh(slot, host);
     }
+    if (host.outages > 1) return;
+    host.epoch += 1;
+    host.silentSinceMs = this.#nowMs;
     const { detectionMs, timings } = this.#options;
-    this.#unlessChanged(host, Math.max(detectionMs, timings.nodeGraceSeconds * 1000), () => {
-      this.#notReady.add(host);
-      this.#cluster.setReady(host.node, false);
-      this.#changed.add(host.node.name);
-      for (const slot of host.slots) this.#unlessChanged(host, tolerationMs(slot, timings), () => this.#evict(slot));
+    this.#unlessChanged(host, Math.max(detectionMs, timings.nodeGraceSeconds * 1000), () => this.#markNotReady(host));
+  }
+
+  #markNotReady(host: Host): void {
+    const { name } = host.node, wasDisrupted = this.#isDisrupted();
+    this.#notReady.add(host);
+    if (!wasDisrupted && this.#isDisrupted()) this.#totals.halts += 1;
+    this.#cluster.setReady(host.node, false);
+    this.#changed.add(name);
+    this.#suspect(host);
+    const isFlapping = !host.wasKilled && this.#flaps.isFlapping(peerId(name));
+    const seconds = Math.max(this.#options.timings.tolerationSeconds, isFlapping ? failoverLimits.briefOutageSeconds : 0);
+    for (const slot of host.slots) {
+      slot.listed = false;
+      this.#refresh(slot, host);
+      this.#evictAfter(slot, host, tolerationMs(slot, seconds));
+    }
+  }
+
+  /** Tells the flap tracker, after the fact, when gossip first missed the node. */
+  #suspect({ node, silentSinceMs }: Host): void {
+    const atMs = silentSinceMs + suspicionMs;
+    if (atMs <= this.#nowMs) this.#flaps.liveness(peerId(node.name), 'suspect', atMs);
+  }
+
+  #evictAfter(slot: Slot, host: Host, ms: number): void {
+    const { binding } = slot;
+    this.#unlessChanged(host, ms, () => {
+      if (slot.binding === binding) this.#evict(slot);
     });
   }
 
-  #repair(host: Host): void {
-    if (--host.outages > 0) return;
+  #repair(outage: Outage): void {
+    const host = this.#host(outage.node);
+    host.outages -= 1;
+    if (cutsOff(outage)) host.cuts -= 1;
+    for (const slot of host.slots) this.#refresh(slot, host);
+    if (host.outages > 0) return;
     host.epoch += 1;
+    this.#suspect(host);
+    this.#flaps.liveness(peerId(outage.node), 'alive', this.#nowMs);
     for (const slot of host.slots) {
       this.#deferred.delete(slot);
-      this.#start(slot, host);
+      if (!slot.started && slot.starting === null) this.#start(slot, host);
     }
     if (!this.#notReady.delete(host)) return;
     this.#cluster.setReady(host.node, true);
@@ -251,27 +393,39 @@ export class Timeline {
     const isExplicit = ownTolerations(slot).length > 0;
     const waitMs = isExplicit || host.evictedIn === host.epoch ? 0 : this.#batchWaitMs(this.#nowMs);
     if (waitMs > 0) {
-      this.#unlessChanged(host, waitMs, () => this.#evict(slot));
+      this.#evictAfter(slot, host, waitMs);
       return;
     }
     if (!isExplicit) host.evictedIn = host.epoch;
-    this.#unbind(slot);
-    this.#pending.add(slot);
+    this.#displace(slot, host.cause);
+    const needless = Number(this.#isNeedless(host.node.name, this.#nowMs)), { ledger } = this.#availability;
     this.#totals.moved += 1;
+    this.#totals.needless += needless;
+    ledger.charge('podsMoved', host.cause, 1);
+    ledger.charge('needlessEvictions', host.cause, needless);
   }
 
-  #isDisrupted(): boolean {
-    const down = this.#notReady.size, all = this.#hosts.size;
-    return down === all || (down > 2 && down * 100 >= all * limits.disruptedNodesPercent);
-  }
+  #isDisrupted(): boolean { return stopsEvictions(this.#notReady.size, this.#hosts.size); }
+}
+
+export const stopsEvictions = (down: number, all: number): boolean =>
+  down === all || (down > 2 && down * 100 >= all * limits.disruptedNodesPercent);
+
+const cutsOff = ({ action = 'kill' }: Outage): boolean => action === 'kill' || action === 'isolate';
+
+const priorityOf = ({ template }: Pick<Slot, 'template'>): number => template.spec.priority ?? 0;
+
+function stop(slot: Slot): void {
+  slot.starting?.();
+  Object.assign(slot, { starting: null, started: false, listed: false });
 }
 
 const ownTolerations = ({ template }: Slot): readonly Toleration[] =>
   (template.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
 
-function tolerationMs(slot: Slot, timings: Timings): number {
+function tolerationMs(slot: Slot, defaultSeconds: number): number {
   const own = ownTolerations(slot);
-  if (own.length === 0) return timings.tolerationSeconds * 1000;
+  if (own.length === 0) return defaultSeconds * 1000;
   return Math.max(0, Math.min(...own.map(({ tolerationSeconds = Infinity }) => tolerationSeconds))) * 1000;
 }
 

@@ -12,6 +12,8 @@ import type { Deployment } from '../../../cluster/objects/types.ts';
 import type { Manifest } from '../../scenario/manifests.ts';
 import { isGpuAmount } from '../model/types.ts';
 import type { Template } from '../model/types.ts';
+import { rankerOf } from './priorities.ts';
+import type { Ranker } from './priorities.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
 
@@ -21,18 +23,20 @@ const otherWorkloads = ['Pod', 'ReplicaSet', 'ReplicationController', 'StatefulS
 const podSpecPath = ['spec', 'template', 'spec'];
 
 /** Null for an object that makes no pods. */
-export function readDeployment(manifest: Manifest, section: Section): ReplicaGroup | null {
+export function readDeployment(manifest: Manifest, section: Section, rank: Ranker = rankerOf([])): ReplicaGroup | null {
   const { kind } = manifest.object;
   const unsupported = (what: string, ...path: string[]): Error =>
     mistake(manifest, path, `the lab does not model ${what}; remove it, or write a scenario for \`shoal sim run\``);
   if (otherWorkloads.includes(kind)) throw unsupported(`a ${kind}`, 'kind');
   if (kind !== 'Deployment') {
-    section.note(`${kind} manifests were skipped.`);
+    if (kind !== 'PriorityClass') section.note(`${kind} manifests were skipped.`);
     return null;
   }
   const object = validated(manifest), { namespace = 'default', name } = object.metadata;
-  const { replicas = 1, template: { metadata, spec } } = object.spec;
-  for (const field of ['priorityClassName', 'priority', 'nodeName', 'schedulingGates']) {
+  const { replicas = 1, template: { metadata, spec: given } } = object.spec, spec = rank(given);
+  if (spec === null) throw mistake(manifest, [...podSpecPath, 'priorityClassName'], 'add this PriorityClass to the manifests');
+  if (given.priority) throw mistake(manifest, [...podSpecPath, 'priority'], 'set priorityClassName instead');
+  for (const field of ['nodeName', 'schedulingGates']) {
     if (at(spec, field)) throw unsupported(field, ...podSpecPath, field);
   }
   if (claimNamesOf({ ...object, spec, status: {} }).length > 0) throw unsupported('a claim', ...podSpecPath, 'volumes');

@@ -7,7 +7,8 @@ import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { drawMs, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
-import type { Outage } from '../model/types.ts';
+import { outageActions } from '../model/types.ts';
+import type { Outage, OutageAction } from '../model/types.ts';
 import { extentOf, lanlFailures, replayLanl } from '../traces/lanl.ts';
 import type { LanlFailure } from '../traces/lanl.ts';
 import { checkDomain, mistake } from './section.ts';
@@ -37,8 +38,8 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
   }
   for (const nodes of clusters) {
     for (const [i, { action, targets }] of faults.entries()) {
-      const error = action !== 'kill' || targets.includes('leader')
-        ? 'the lab has no Raft or gossip, so it can only kill nodes; write a scenario for `shoal sim run` instead'
+      const error = !outageActions.some((each) => each === action) || targets.includes('leader')
+        ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes; write a scenario for `shoal sim run` instead'
         : targets.map((target) => targetError(target, nodes)).find((each) => each !== null);
       if (error !== undefined) throw mistake(section, ['faults', i, action], error);
     }
@@ -47,6 +48,17 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
     const how = nodes.length < systemNodes ? 'only a part of them' : 'several windows side by side';
     section.note(`The LANL system has ${systemNodes} nodes; a cluster of ${nodes.length} replays ${how}.`);
   }
+}
+
+export const isRandom = ({ faults, random, traced }: Failures): boolean =>
+  random.length + traced.length > 0 || faults.some(({ everyMs }) => everyMs !== undefined);
+
+/** The most nodes that two overlapping random outages take down. */
+export function nodesInTwoOutages({ random }: Failures, nodes: Nodes): number {
+  const [first = 0, second = 0] = [...new Set(random.map(({ domain }) => domain))]
+    .flatMap((domain) => [...Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))])
+    .flatMap(([name, members]) => (name === undefined ? [] : members.length)).sort((a, b) => b - a);
+  return Math.min(nodes.length, first + second);
 }
 
 export function drawOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Outage[] {
@@ -59,18 +71,23 @@ export function drawOutages(failures: Failures, nodes: Nodes, seed: number, dura
 }
 
 function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Generator<Outage> {
-  const takeDown = (some: Nodes, fromMs: number, untilMs: number): Outage[] =>
-    some.map(({ name }) => ({ node: name, fromMs, untilMs }));
-  for (const { targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
-    for (const target of targets) yield* takeDown(targetNodes(target, nodes), atMs, atMs + (forMs ?? Infinity));
+  const takeDown = (some: Nodes, fromMs: number, untilMs: number, how: Partial<Outage>): Outage[] =>
+    some.map(({ name }) => ({ node: name, fromMs, untilMs, ...how }));
+  for (const { action, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
+    const how = { action: action as OutageAction };
+    for (const target of targets) yield* takeDown(targetNodes(target, nodes), atMs, atMs + (forMs ?? Infinity), how);
   }
-  for (const [i, { domain, uptime, downtime }] of failures.random.entries()) {
+  for (const [i, { domain, uptime, downtime, action, flap }] of failures.random.entries()) {
     for (const [name, members] of Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))) {
       if (name === undefined) continue;
       const random = randomFor(seed, `failures ${i} ${name}`);
       for (let fromMs = drawMs(uptime, random); fromMs < durationMs;) {
         const untilMs = fromMs + drawMs(downtime, random);
-        yield* takeDown(members, fromMs, untilMs);
+        for (let downMs = fromMs; downMs < Math.min(untilMs, durationMs);) {
+          const upMs = flap === undefined ? untilMs : Math.min(untilMs, downMs + drawMs(flap.down, random));
+          yield* takeDown(members, downMs, upMs, { action, sinceMs: fromMs });
+          downMs = flap === undefined ? untilMs : upMs + drawMs(flap.up, random);
+        }
         fromMs = untilMs + drawMs(uptime, random);
       }
     }

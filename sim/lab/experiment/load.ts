@@ -2,11 +2,14 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
+import { z } from 'zod';
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
+import { assert } from '../../../cluster/assert.ts';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
 import { decodeText } from '../../../cluster/objects/text.ts';
 import { BadInput } from '../../artefact.ts';
-import { readChecked } from '../../scenario/file.ts';
+import { check, readChecked } from '../../scenario/file.ts';
+import type { Locate } from '../../scenario/file.ts';
 import { expandNodes } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { labLimits } from '../model/limits.ts';
@@ -21,6 +24,7 @@ import { checkFailures, loadFailures } from './failures.ts';
 import type { Failures } from './failures.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
+import { numberOf, sweptSpec } from './sweep.ts';
 import { loadWorkload } from './workload.ts';
 import type { Workload } from './workload.ts';
 
@@ -36,11 +40,64 @@ export interface Experiment {
   /** What a reader of the results must know about the inputs. */
   readonly notes: readonly string[];
   readonly runs: readonly Run[];
+  /** With a sweep: what each of the runs' policies, named `POLICY@VALUE`, stands for. */
+  readonly points?: ReadonlyMap<string, SweepPoint>;
+}
+
+export interface SweepPoint {
+  readonly policy: string;
+  readonly value: string;
+  readonly number: number | null;
+  readonly experiment: Experiment;
+}
+
+export interface RunParts {
+  readonly spec: ExperimentSpec;
+  readonly nodes: readonly ScenarioNode[];
+  readonly workload: Workload;
+  readonly failures: Failures;
+  readonly settings: PolicySpec;
+}
+
+export function partsOf(whole: Experiment, run: Run): RunParts {
+  const { experiment, policy } = whole.points?.get(run.policy) ?? { experiment: whole, policy: run.policy }, { spec } = experiment;
+  const nodes = experiment.clusters.get(run.cluster), workload = experiment.workloads.get(run.workload);
+  const failures = experiment.failures.get(run.failures), settings = spec.policies[policy];
+  assert(nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
+    'a run names parts of its experiment');
+  return { spec, nodes, workload, failures, settings };
 }
 
 /** Traces are looked for in `dataDir`, and all other files beside the experiment. Throws `BadInput`. */
 export function loadExperiment(file: string, dataDir = dirname(file)): Experiment {
-  const { value: spec, locate } = readChecked(file, experimentSchema);
+  const { value: raw, locate } = readChecked(file, z.unknown()), spec = check(raw, experimentSchema, locate);
+  const loaded = new Map<string, unknown>(), base = build(spec, file, dataDir, locate, loaded), { sweep } = spec;
+  if (sweep === undefined) return base;
+  const count = base.runs.length * sweep.values.length, points = new Map<string, SweepPoint>();
+  if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
+  const variants = sweep.values.map((value, i) => {
+    try {
+      return { value, experiment: build(sweptSpec(raw, spec, sweep.setting, value, locate), file, dataDir, locate, loaded) };
+    } catch (error) {
+      throw error instanceof BadInput ? new BadInput(`${locate(['sweep', 'values', i])}: ${error.message}`) : error;
+    }
+  });
+  const runs: Run[] = [];
+  for (let first = 0; first < base.runs.length; first += spec.seeds.length) {
+    for (const { value, experiment } of variants) {
+      for (const run of experiment.runs.slice(first, first + spec.seeds.length)) {
+        const policy = `${run.policy}@${value}`;
+        points.set(policy, { policy: run.policy, value: String(value), number: numberOf(value), experiment });
+        runs.push({ ...run, policy, id: sha256(run.id + policy).slice(0, 20) });
+      }
+    }
+  }
+  const all = [base, ...variants.map(({ experiment }) => experiment)];
+  return { ...base, runs, points, traces: all.flatMap(({ traces }) => traces), notes: [...new Set(all.flatMap(({ notes }) => notes))] };
+}
+
+/** `loaded` lets the values of a sweep share the sections that they don't change. */
+function build(spec: ExperimentSpec, file: string, dataDir: string, locate: Locate, loaded: Map<string, unknown>): Experiment {
   const traces = new Map<string, Provenance>(), notes = new Set<string>();
   const sectionAt = (...prefix: string[]): Section => ({
     baseDir: dirname(file),
@@ -56,7 +113,11 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
   function loadEach<S, T>(
     axis: string, specs: Record<string, S>, load: (spec: S, section: Section) => T,
   ): Map<string, T> {
-    return new Map(Object.entries(specs).map(([name, each]) => [name, load(each, sectionAt(axis, name))]));
+    return new Map(Object.entries(specs).map(([name, each]) => {
+      const key = JSON.stringify([axis, name, each]);
+      if (!loaded.has(key)) loaded.set(key, load(each, sectionAt(axis, name)));
+      return [name, loaded.get(key) as T];
+    }));
   }
   const clusters = loadEach('clusters', spec.clusters, loadCluster);
   const workloads = loadEach('workloads', spec.workloads, loadWorkload);
@@ -85,7 +146,7 @@ export function policyFiles({ scheduler }: PolicySpec, baseDir: string): string[
 function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unknown>[]): Run[] {
   const count = axes.reduce((product, { size }) => product * size, spec.seeds.length);
   if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
-  const common = [version, spec.duration, spec.startup, spec.detection].join();
+  const common = JSON.stringify([version, spec.duration, spec.startup, spec.detection, spec.images, spec.concurrency, spec.briefOutage]);
   let cells = [{ names: [] as string[], hash: common }];
   for (const axis of axes) {
     const choices = [...axis].map((entry) => ({ name: entry[0], hash: sha256(JSON.stringify(entry)) }));

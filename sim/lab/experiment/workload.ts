@@ -10,6 +10,7 @@ import type { Replica, Service, Template } from '../model/types.ts';
 import { dlrmPods, openbPods } from '../traces/pods.ts';
 import { readDeployment } from './deployments.ts';
 import type { ReplicaGroup } from './deployments.ts';
+import { rankerOf } from './priorities.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
 
@@ -21,8 +22,11 @@ export interface Workload extends Pick<WorkloadSpec, 'tasks' | 'fill'> {
 const tooMany = `a workload may have at most ${labLimits.replicasMax} replicas`;
 
 export function loadWorkload({ services, tasks, manifests, trace, fill }: WorkloadSpec, section: Section): Workload {
-  const groups = collectManifests(manifests, section.baseDir, (path) => section.locate(['manifests', ...path]))
-    .flatMap((manifest) => readDeployment(manifest, section) ?? []);
+  const objects = collectManifests(manifests, section.baseDir, (path) => section.locate(['manifests', ...path]));
+  const rank = rankerOf(objects), groups = objects.flatMap((manifest) => readDeployment(manifest, section, rank) ?? []);
+  if (fill !== undefined && [...services, ...tasks, ...groups.map(({ template }) => template.spec)].some((each) => each.priority)) {
+    throw mistake(section, ['fill'], 'no pod leaves during a fill, so priorities have no effect; remove them');
+  }
   const traced = trace === undefined ? [] : loadTrace(trace, fill === undefined, section);
   const sizes = services.map(({ count = 1, replicas }) => count * replicas)
     .concat(groups.map(({ replicas }) => replicas));
@@ -30,7 +34,7 @@ export function loadWorkload({ services, tasks, manifests, trace, fill }: Worklo
   for (const { name, count, replicas, minReady, maxPerNode, ...requests } of services) {
     for (let n = 1; n <= (count ?? 1); n++) {
       const service = { name: count === undefined ? name : `${name}-${n}`, minReady, maxPerNode };
-      groups.push({ replicas, template: templateFor(requests, service) });
+      groups.push({ replicas, template: templateFor(requests, service, service.name) });
     }
   }
   for (const [name, { length }] of Map.groupBy(groups, ({ template }) => template.service?.name)) {
@@ -54,7 +58,7 @@ export function drawReplicas({ groups, traced, tasks }: Workload, seed: number, 
   const replicas = groups.flatMap(({ template, replicas: length }) =>
     Array.from({ length }, (): Replica => ({ template, fromMs: 0, untilMs: Infinity }))).concat(traced);
   for (const [i, task] of tasks.entries()) {
-    const random = randomFor(seed, `tasks ${i}`), template = templateFor(task, null);
+    const random = randomFor(seed, `tasks ${i}`), template = templateFor(task, null, `task-${i + 1}`);
     for (let fromMs = drawMs(task.every, random); fromMs < durationMs; fromMs += drawMs(task.every, random)) {
       if (replicas.length >= labLimits.replicasMax) {
         throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
@@ -67,5 +71,11 @@ export function drawReplicas({ groups, traced, tasks }: Workload, seed: number, 
 
 type Requests = Omit<WorkloadSpec['tasks'][number], 'every' | 'for'>;
 
-const templateFor = ({ cpu, memory, gpu, nodeSelector }: Requests, service: Service | null): Template =>
-  templateOf({ ...podSpecOf(cpu, memory, gpu), nodeSelector }, service);
+function templateFor(requests: Requests, service: Service | null, defaultImage: string): Template {
+  const { cpu, memory, gpu, nodeSelector, labels, image = defaultImage, priority, preemptionPolicy } = requests;
+  const template = templateOf({
+    ...podSpecOf(cpu, memory, gpu, image), nodeSelector,
+    ...priority === undefined ? {} : { priority }, ...preemptionPolicy === undefined ? {} : { preemptionPolicy },
+  }, service);
+  return { ...template, labels: { ...template.labels, ...labels } };
+}

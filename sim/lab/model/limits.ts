@@ -10,6 +10,10 @@ export const labLimits = {
   outagesMax: 2_000_000,
   /** Runs of one experiment; each leaves a file. */
   runsMax: 100_000,
+  /** Values of a sweep; each is a point of its plots. */
+  sweepValuesMax: 50,
+  /** Nodes of a run that the full simulator repeats. Larger ones take hours. */
+  verifiedNodesMax: 100,
   /** Bytes of a trace, which is read whole. */
   traceBytesMax: 256 * 2 ** 20,
   /** Lines of titles and blanks that may precede a trace's header. */

@@ -8,6 +8,9 @@ export const metrics = {
   gpuAllocated: { title: 'GPUs allocated', unit: '%', better: 'higher' },
   cpuAllocated: { title: 'CPU allocated', unit: '%', better: 'higher' },
   unplaced: { title: 'Pods left without a node', unit: 'pods', better: 'lower' },
+  needlessEvictions: { title: 'Needless evictions', unit: 'pods', better: 'lower' },
+  preemptions: { title: 'Pods preempted', unit: 'pods', better: 'lower' },
+  priorityDowntime: { title: 'Downtime per service of the highest priority', unit: 's', better: 'lower' },
 } as const;
 
 export type MetricName = keyof typeof metrics;
@@ -18,6 +21,17 @@ export interface Measurement {
   /** Metrics that don't apply to the run are left out. */
   readonly metrics: Partial<Record<MetricName, number>>;
   readonly curve: Curve;
+  /** Only for failures that happen at random times. */
+  readonly evidence?: Evidence | undefined;
+}
+
+export interface Evidence {
+  /** Nodes that fail together count as one outage. */
+  readonly outages: number;
+  /** How often so many nodes were down that evictions stopped. Null unless two overlapping outages can cause that. */
+  readonly halts: number | null;
+  /** The sum of the outages' costs, and the sum of their squares. */
+  readonly costs: Partial<Record<MetricName, readonly [number, number]>>;
 }
 
 /** All runs of one case have the same labels and x values. */

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { builtInPolicies } from '../../../actors/leader/scheduler/policies.ts';
+import { limits } from '../../../cluster/limits.ts';
 import { defaultTimings } from '../../../cluster/state/timings.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import { schedulerSchemaFor } from '../../policy/load.ts';
@@ -13,7 +14,7 @@ import {
 import { distribution } from './distribution.ts';
 import { labLimits } from './limits.ts';
 import { metricNames } from './metrics.ts';
-import { isGpuAmount } from './types.ts';
+import { isGpuAmount, outageActions } from './types.ts';
 
 const file = z.string().min(1);
 const shortLabels = new Map([['node', hostnameLabel], ['zone', zoneLabel]]);
@@ -35,6 +36,10 @@ const requests = {
   memory: quantity.prefault('128Mi'),
   gpu: z.number().min(0).refine(isGpuAmount, 'expected whole GPUs, or a fraction of one').default(0),
   nodeSelector: z.record(labelKey, labelValue).default({}),
+  labels: z.record(labelKey, labelValue).default({}),
+  image: z.string().min(1).optional().describe('By default each service, and each kind of task, has its own image.'),
+  priority: z.int32().max(1_000_000_000).optional().describe('A pod that fits nowhere preempts pods of lower priority.'),
+  preemptionPolicy: z.enum(['PreemptLowerPriority', 'Never']).optional(),
 };
 
 const workload = z.strictObject({
@@ -56,8 +61,14 @@ const workload = z.strictObject({
 
 const failures = z.strictObject({
   faults: z.array(faultRule).default([]),
-  random: z.array(z.strictObject({ domain: domain.prefault('node'), uptime: distribution, downtime: distribution }))
-    .default([]),
+  random: z.array(z.strictObject({
+    domain: domain.prefault('node'),
+    uptime: distribution,
+    downtime: distribution,
+    action: z.enum(outageActions).default('kill'),
+    flap: z.strictObject({ down: distribution, up: distribution }).optional()
+      .describe('During the downtime, fail and recover in turn for these times.'),
+  })).default([]),
   trace: z.strictObject({ format: z.literal('lanl'), file, system: count }).optional(),
 });
 
@@ -71,6 +82,7 @@ const policySettings = z.strictObject({
   timings: timings.refine(isModelled, 'the lab models neither restartGrace nor rebalanceInterval; remove them')
     .prefault('shoal'),
   spread: domain.optional().describe('Prefer to spread each service over nodes, zones, or any node label.'),
+  preemption: z.boolean().default(true).describe('With false, priorities only order the pods that wait.'),
 });
 
 const policy = z.union([
@@ -90,6 +102,16 @@ const seeds = z.union([
   z.array(count).min(1).refine((list) => new Set(list).size === list.length, 'a seed appears twice'),
 ], 'expected a number of seeds, or a list of seeds');
 
+const metric = z.enum(metricNames);
+
+const sweep = z.strictObject({
+  setting: z.string().describe('toleration, nodeGrace, evictionInterval, or a path such as clusters.big.nodes[0].count.'),
+  values: z.array(z.union([z.string(), z.number(), z.boolean()], 'expected a number, a duration or a word'))
+    .min(2).max(labLimits.sweepValuesMax)
+    .refine((list) => new Set(list.map(String)).size === list.length, 'a value appears twice'),
+  tradeoff: z.tuple([metric, metric]).default(['needlessEvictions', 'downtime']).describe('The axes of the plot.'),
+});
+
 export const experimentSchema = z.strictObject({
   clusters: named(cluster),
   workloads: named(workload),
@@ -99,7 +121,18 @@ export const experimentSchema = z.strictObject({
   duration: positiveDuration.prefault('1d'),
   startup: duration.prefault('5s').describe('From binding a pod, or its node coming back, until it is ready.'),
   detection: duration.prefault('5s').describe('How long gossip takes to declare a silent node dead.'),
-  metrics: z.array(z.enum(metricNames)).min(1).optional().describe('What to print and plot. Files hold all metrics.'),
+  images: z.array(z.strictObject({
+    match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a time wins.'),
+    pull: duration.optional().describe('Time to pull the image, once on each node.'),
+    startup: duration.optional(),
+  })).default([]),
+  concurrency: z.strictObject({
+    pulls: z.int().min(1).default(limits.imagePullsMax),
+    startups: z.int().min(1).optional(),
+  }).prefault({}).describe('How many pulls and start-ups a node runs at a time. The others wait.'),
+  briefOutage: duration.prefault('5m').describe('An eviction is needless if the outage lasts no longer than this.'),
+  sweep: sweep.optional(),
+  metrics: z.array(metric).min(1).optional().describe('What to print and plot. Files hold all metrics.'),
 });
 
 export type ExperimentSpec = z.output<typeof experimentSchema>;

@@ -23,14 +23,26 @@ export interface Service {
 /** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. */
 export interface Replica { readonly template: Template; readonly fromMs: number; readonly untilMs: number }
 
-export interface Outage { readonly node: string; readonly fromMs: number; readonly untilMs: number }
+/** As in scenarios. Containers keep running through all but `kill`. */
+export const outageActions = ['kill', 'isolate', 'pause', 'crash'] as const;
+export type OutageAction = (typeof outageActions)[number];
+
+export interface Outage {
+  readonly node: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** `kill` by default. */
+  readonly action?: OutageAction;
+  /** For one drop of a flapping link: when the flapping began. */
+  readonly sinceMs?: number;
+}
 
 export const gpuModelLabel = 'nvidia.com/gpu.product';
 
 /** `gpu` is a whole number of devices, or a fraction of one. */
-export function podSpecOf(cpu: string, memory: string, gpu: number): PodSpec {
+export function podSpecOf(cpu: string, memory: string, gpu: number, image = 'none'): PodSpec {
   const requests: ResourceList = { cpu, memory, ...gpu > 0 ? { [gpuResource]: `${Math.ceil(gpu * 1000 - 1e-6)}m` } : {} };
-  return { containers: [{ name: 'main', image: 'none', resources: { requests } }] };
+  return { containers: [{ name: 'main', image, resources: { requests } }] };
 }
 
 export const isGpuAmount = (gpu: number): boolean => gpu < 1 || Number.isInteger(gpu);

@@ -3,8 +3,9 @@
 
 import { metricNames, metrics } from '../model/metrics.ts';
 import type { Measurement, MetricName } from '../model/metrics.ts';
-import { estimate } from './statistics.ts';
-import type { Estimate } from './statistics.ts';
+import { warningsFor } from './evidence.ts';
+import { boundedEstimate, estimate, percentilesOf } from './statistics.ts';
+import type { Estimate, Percentiles } from './statistics.ts';
 
 /** The conditions under which policies are compared. */
 export interface Case { readonly cluster: string; readonly workload: string; readonly failures: string }
@@ -14,17 +15,21 @@ export interface Run extends Case {
   readonly seed: number;
   /** A hash of everything that decides the result. */
   readonly id: string;
+  /** Execute it in the full simulator. */
+  readonly full?: true;
 }
 
 export type RunResult = Run & Measurement;
 
 export interface Comparison extends Case {
   readonly metric: MetricName;
-  readonly policies: readonly (Estimate & { readonly policy: string })[];
+  readonly policies: readonly (Estimate & { readonly policy: string; readonly percentiles?: Percentiles })[];
   /** `policy` minus `baseline`, for every pair. */
   readonly differences: readonly Difference[];
   /** The policy that is better than each of the others, if there is one. */
   readonly winner: string | null;
+  /** Reasons to doubt the intervals. */
+  readonly warnings?: readonly string[];
 }
 
 export interface Difference extends Estimate {
@@ -59,8 +64,10 @@ function compareMetric(runs: readonly RunResult[], metric: MetricName): Comparis
   const winner = samples.find(({ policy }) =>
     differences.length > 0 && differences.filter(({ better }) => better === policy).length === samples.length - 1);
   const { cluster, workload, failures } = usable[0];
-  const policies = samples.map(({ policy, values }) => ({ policy, ...estimate(values) }));
-  return { cluster, workload, failures, metric, policies, differences, winner: winner?.policy ?? null };
+  const max = metrics[metric].unit === '%' ? 100 : Infinity;
+  const policies = samples.map(({ policy, values }) => ({ policy, ...boundedEstimate(values, max), percentiles: percentilesOf(values) }));
+  const warnings = warningsFor([...Map.groupBy(usable, ({ policy }) => policy).values()], metric);
+  return { cluster, workload, failures, metric, policies, differences, winner: winner?.policy ?? null, warnings };
 }
 
 /** Floating-point noise must not decide a winner. */

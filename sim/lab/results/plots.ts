@@ -10,15 +10,16 @@ import type { Comparison, RunResult } from './compare.ts';
 import { estimate } from './statistics.ts';
 import { figure, metricTitle, verdictText } from './text.ts';
 
-type Scale = ScaleContinuousNumeric<number, number>;
+export type Scale = ScaleContinuousNumeric<number, number>;
 
-const plotWidth = 560, top = 64, rowHeight = 34, characterWidth = 7.5;
+export const plotWidth = 560, top = 64;
+const rowHeight = 34, characterWidth = 7.5;
 /** The Okabe-Ito colours, which colour-blind readers can tell apart. */
 const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000'];
 const dashes = ['none', '7 4', '2 3'];
 
-const colourOf = (index: number): string => colours[index % colours.length] ?? '';
-const widthOf = (texts: readonly string[]): number => characterWidth * Math.max(...texts.map(({ length }) => length));
+export const colourOf = (index: number): string => colours[index % colours.length] ?? '';
+export const widthOf = (texts: readonly string[]): number => characterWidth * Math.max(...texts.map(({ length }) => length));
 
 /** One row for each policy: its seeds, its mean and the interval of the mean. */
 export function comparisonPlot(comparison: Comparison, runs: readonly RunResult[], notes: readonly string[]): string {
@@ -74,22 +75,23 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[]):
         stroke-width="2" stroke-dasharray="${dashes[index % dashes.length] ?? ''}"/>
       <text x="${right + 48}" y="${legendY + 4}">${each.policy}</text>`;
   });
-  const yAxis = y.ticks(8).map((tick) => html`
-    <path d="M${left},${y(tick)}H${right}" stroke="#e3e3e3"/>
-    <text x="${left - 8}" y="${y(tick) + 4}" text-anchor="end">${y.tickFormat(8)(tick)}</text>`);
   const label = html`<text x="${(left + right) / 2}" y="${bottom + 40}" text-anchor="middle">${xLabel}</text>`;
   return svg({
     title: yLabel, subtitle: caseTitle(first), width: right + 64 + widthOf(series.map(({ policy }) => policy)),
     bottom: bottom + 46, notes: ['Means over seeds with 95% confidence bands.', ...notes],
-  }, [yAxis, xAxis(x, bottom), label, lines]);
+  }, [yAxis(y, left, right), xAxis(x, bottom), label, lines]);
 }
 
-function extent(values: readonly number[]): [number, number] {
+export function extent(values: readonly number[]): [number, number] {
   const low = values.reduce((a, b) => Math.min(a, b)), high = values.reduce((a, b) => Math.max(a, b));
   return high - low > 1e-9 * Math.abs(high) ? [low, high] : [0, 2 * high || 1];
 }
 
-function xAxis(x: Scale, bottom: number): Markup[] {
+export const yAxis = (y: Scale, left: number, right: number): Markup[] => y.ticks(8).map((tick) => html`
+    <path d="M${left},${y(tick)}H${right}" stroke="#e3e3e3"/>
+    <text x="${left - 8}" y="${y(tick) + 4}" text-anchor="end">${y.tickFormat(8)(tick)}</text>`);
+
+export function xAxis(x: Scale, bottom: number): Markup[] {
   // A logarithmic scale gives its minor ticks no label.
   const label = (tick: number): string =>
     (x.tickFormat(2)(tick) === '' ? '' : tick.toLocaleString('en-US', { maximumSignificantDigits: 10 }));
@@ -106,7 +108,8 @@ interface Frame {
   readonly bottom: number;
 }
 
-function svg({ title, subtitle, notes, bottom, ...frame }: Frame, body: Content): string {
+export function svg({ title, subtitle, bottom, ...frame }: Frame, body: Content): string {
+  const notes = frame.notes.flatMap((note) => note.match(/\S.{0,99}(?=\s|$)|\S+/g) ?? []);
   const width = Math.ceil(Math.max(frame.width, widthOf([subtitle, ...notes]))), height = bottom + 18 * notes.length + 20;
   return html`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"
     role="img" font-family="sans-serif" font-size="13" fill="#222">

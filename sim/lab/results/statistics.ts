@@ -19,6 +19,20 @@ export function estimate(values: readonly number[]): Estimate {
   return { n, mean, interval: [mean - margin, mean + margin] };
 }
 
+/** The estimate of a quantity that lies between 0 and `max`. */
+export function boundedEstimate(values: readonly number[], max: number): Estimate {
+  const { n, mean, interval } = estimate(values);
+  return { n, mean, interval: interval && [Math.max(0, interval[0]), Math.min(Math.max(max, mean), interval[1])] };
+}
+
+export interface Percentiles { readonly p5: number; readonly p50: number; readonly p95: number; readonly max: number }
+
+/** By nearest rank, so each is a value that occurred. */
+export function percentilesOf(values: readonly number[]): Percentiles {
+  const sorted = values.toSorted((a, b) => a - b), at = (percent: number): number => sorted[Math.ceil((sorted.length * percent) / 100) - 1] ?? 0;
+  return { p5: at(5), p50: at(50), p95: at(95), max: at(100) };
+}
+
 /** The t for which P(|T| < t) equals the confidence level, by bisection on the angle atan(t / √degrees). */
 export function criticalT(degrees: number): number {
   let low = 0, high = Math.PI / 2;

@@ -10,8 +10,23 @@ import type { Estimate } from './statistics.ts';
 export const figure = (value: number): string =>
   value.toLocaleString('en-US', { maximumSignificantDigits: 4, useGrouping: false });
 
+/** An interval that was cut off at the metric's bounds is written as a range. */
 function estimateText({ mean, interval }: Estimate): string {
-  return interval === null ? figure(mean) : `${figure(mean)} ± ${figure(Number((interval[1] - mean).toPrecision(2)))}`;
+  if (interval === null) return figure(mean);
+  const [low, high] = interval, isCut = Math.abs(low + high - 2 * mean) > 1e-9 * Math.abs(high - low) + 1e-12 * Math.abs(mean);
+  return `${figure(mean)} ${isCut ? `(${figure(low)} to ${figure(high)})` : `± ${figure(Number((high - mean).toPrecision(2)))}`}`;
+}
+
+/** Two metrics side by side. A policy is on the front unless another is as good in both and better in one. */
+export function tradeoffText(first: Comparison, second: Comparison): string {
+  const costs = first.policies.map((_, at) =>
+    [first, second].map(({ metric, policies }) => (metrics[metric].better === 'lower' ? 1 : -1) * (policies[at]?.mean ?? 0)));
+  const rows = first.policies.map((own, at) => {
+    const [x = 0, y = 0] = costs[at] ?? [], isBeaten = costs.some(([a = 0, b = 0]) => a <= x && b <= y && (a < x || b < y));
+    return [own.policy, estimateText(own), estimateText(second.policies[at] ?? own), isBeaten ? '' : 'yes'];
+  });
+  const header = ['POLICY', ...[first, second].map(({ metric }) => `${metrics[metric].title} (${metrics[metric].unit})`.toUpperCase()), 'ON THE FRONT'];
+  return ['Trade-off', ...textTable([header, ...rows]).split('\n')].join('\n  ');
 }
 
 export function metricTitle({ metric }: Comparison): string {
@@ -33,17 +48,21 @@ export function comparisonText(comparison: Comparison): string {
   const { policies, differences } = comparison, baseline = policies[0]?.policy;
   const rows = policies.map(({ policy, ...own }) => {
     const difference = differences.find((each) => each.policy === policy && each.baseline === baseline);
-    if (difference === undefined) return [policy, estimateText(own)];
+    const { p50 = own.mean, p95 = own.mean, max = own.mean } = own.percentiles ?? {};
+    const cells = [policy, estimateText(own), ...[p50, p95, max].map(figure)];
+    if (difference === undefined) return cells;
     const { better } = difference;
     const verdict = better === null ? 'no clear difference' : better === policy ? 'better' : 'worse';
-    return [policy, estimateText(own), `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`, verdict];
+    return [...cells, `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`, verdict];
   });
-  const table = textTable([['POLICY', 'MEAN ± 95% CI', ...rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []], ...rows]);
+  const header = ['POLICY', 'MEAN ± 95% CI', 'MEDIAN', 'P95', 'MAX', ...rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []];
+  const table = textTable([header, ...rows]);
   const lines = [...table.split('\n'), ...rows.length > 1 ? [verdictText(comparison)] : []];
   return [`${metricTitle(comparison)}; ${plural(policies[0]?.n ?? 0, 'seed')}`, ...lines].join('\n  ');
 }
 
 const caseColumns = ['cluster', 'workload', 'failures'] as const;
+const percentileColumns = ['p5', 'p50', 'p95', 'max'] as const;
 const runColumns = [...caseColumns, 'policy', 'seed'] as const;
 const comparisonColumns = [...caseColumns, 'metric'] as const;
 
@@ -57,9 +76,12 @@ export function csvFiles(results: readonly RunResult[], comparisons: readonly Co
       ...results.map((run) => [...ofRun(run), ...metricNames.map((name) => run.metrics[name] ?? null)]),
     ]),
     'summary.csv': csvText([
-      [...comparisonColumns, 'policy', 'seeds', 'mean', 'low', 'high', 'winner'],
+      [...comparisonColumns, 'policy', 'seeds', 'mean', 'low', 'high', 'winner', ...percentileColumns, 'warning'],
       ...comparisons.flatMap((each) =>
-        each.policies.map((one) => [...ofCase(each), one.policy, ...numbers(one), each.winner === one.policy])),
+        each.policies.map((one) => [
+          ...ofCase(each), one.policy, ...numbers(one), each.winner === one.policy,
+          ...percentileColumns.map((column) => one.percentiles?.[column] ?? null), each.warnings?.join(' ') ?? '',
+        ])),
     ]),
     'differences.csv': csvText([
       [...comparisonColumns, 'policy', 'baseline', 'seeds', 'difference', 'low', 'high', 'better'],

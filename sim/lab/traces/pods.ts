@@ -62,7 +62,7 @@ export function dlrmPods(timed = true): TraceFormat<Replica> {
       if (row.text('app_name') === '') return 'app_name is empty';
       const maxPerNode = /^([-−]1([.,]0+)?)?$/.test(row.text(limit)) ? undefined : row.number(limit);
       const service: Service = { name: `${row.text('app_name')}-${row.text('role')}`, minReady: 1, maxPerNode };
-      const spec = podSpecOf(`${row.number('cpu_request')}`, `${row.number('memory_request')}Gi`, gpu);
+      const spec = podSpecOf(`${row.number('cpu_request')}`, `${row.number('memory_request')}Gi`, gpu, service.name);
       return replica(row, templateOf(spec, service));
     },
   };

@@ -1,0 +1,41 @@
+// Warns of results that rest on few outages. An interval only reflects what the runs met: it misses the true mean far
+// more often than it claims if a few outages cause most of the cost, or if a rare and costly one didn't occur.
+
+import { plural } from '../../output/table.ts';
+import type { MetricName } from '../model/metrics.ts';
+import type { RunResult } from './compare.ts';
+
+/** With fewer, a kind of outage as common as 3 in 100 may be absent (the rule of three). */
+const outagesMin = 100;
+/** The usual least sample for a normal approximation. */
+const effectiveOutagesMin = 30;
+const haltsMin = 10;
+
+/** `policies` holds each policy's runs of one case. */
+export function warningsFor(policies: readonly (readonly RunResult[])[], metric: MetricName): string[] {
+  const evidence = policies.map((runs) => runs.flatMap((run) => run.evidence ?? [])).filter(({ length }) => length > 0);
+  if (evidence.length === 0) return [];
+  const least = (of: (runs: (typeof evidence)[number]) => number): number => Math.min(...evidence.map(of));
+  const outages = least((runs) => sum(runs.map((run) => run.outages)));
+  if (outages < outagesMin) {
+    return [`These results rest on only ${plural(outages, 'outage')}, so the intervals may be far too narrow. Add seeds or time.`];
+  }
+  const warnings: string[] = [], charged = metric === 'recovery' ? 'unavailability' : metric === 'priorityDowntime' ? 'downtime' : metric;
+  // Kish's effective sample size: the number of equally costly outages that would be as informative.
+  const effective = least((runs) => {
+    const [total = 0, squares = 0] = [0, 1].map((at) => sum(runs.map(({ costs }) => costs[charged]?.[at] ?? 0)));
+    return total === 0 ? Infinity : Math.round(total ** 2 / squares);
+  });
+  if (effective < effectiveOutagesMin) {
+    warnings.push(`For some policy, ${metric} comes mostly from about ${effective} of the ${outages} outages, `
+      + 'so its interval may be too narrow. Add seeds or time.');
+  }
+  const halts = Math.max(...evidence.map((runs) => sum(runs.map((run) => run.halts ?? Infinity))));
+  if (halts < haltsMin) {
+    warnings.push('Two overlapping outages can stop all evictions here, which is rare and costly. '
+      + `The runs met that ${plural(halts, 'time')}, too few to know its share of the means.`);
+  }
+  return warnings;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
