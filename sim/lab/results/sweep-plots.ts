@@ -3,7 +3,6 @@
 import { scaleLinear, scaleLog, scalePoint } from 'd3-scale';
 import { html } from '../../output/html.ts';
 import type { Markup } from '../../output/html.ts';
-import type { SweepPoint } from '../experiment/load.ts';
 import { metrics } from '../model/metrics.ts';
 import { caseTitle } from './compare.ts';
 import type { Comparison } from './compare.ts';
@@ -12,7 +11,7 @@ import type { Scale } from './plots.ts';
 import type { Estimate } from './statistics.ts';
 import { metricTitle } from './text.ts';
 
-type Points = ReadonlyMap<string, Omit<SweepPoint, 'experiment'>>;
+type Points = ReadonlyMap<string, { readonly policy: string; readonly value: string; readonly number: number | null }>;
 
 /** In pixels. */
 interface Dot { readonly series: string; readonly x: number; readonly y: number; readonly bars: string }
@@ -48,10 +47,10 @@ export function sweepPlot(comparison: Comparison, setting: string, points: Point
 /** Without a sweep, each policy is one point. */
 export function tradeoffPlot(across: Comparison, up: Comparison, points: Points | undefined, notes: readonly string[]): string {
   const x = scaleOf(across, [left, right]), y = scaleOf(up, [bottom, top]);
-  const labels: { x: number; y: number; text: string }[] = [];
+  const labels: { x: number; y: number; text: string; from: string }[] = [];
   const dots = across.policies.map((own, at): Dot => {
     const other = up.policies[at] ?? own, { policy = own.policy, value = '' } = points?.get(own.policy) ?? {};
-    const dot = { x: x(own.mean), y: y(other.mean) }, label = { x: dot.x + 7, y: dot.y - 7, text: value };
+    const dot = { x: x(own.mean), y: y(other.mean) }, label = { x: dot.x + 24, y: dot.y + 4, text: value, from: `M${dot.x},${dot.y}` };
     const overlaps = (placed: typeof label): boolean =>
       Math.abs(placed.y - label.y) < labelHeight && Math.abs(placed.x - label.x) < widthOf([placed.text, value]);
     while (labels.some(overlaps)) label.y -= labelHeight;
@@ -60,7 +59,9 @@ export function tradeoffPlot(across: Comparison, up: Comparison, points: Points 
     return { series: policy, ...dot, bars: `M${dot.x},${ends(other).map(y).join('V')}M${from},${dot.y}H${to}` };
   });
   const title = `${metrics[up.metric].title} (${metrics[up.metric].unit}) against ${metrics[across.metric].title.toLowerCase()}`;
-  const texts = labels.map((label) => html`<text x="${label.x}" y="${label.y}" font-size="12">${label.text}</text>`);
+  const texts = labels.filter(({ text }) => text !== '').map((label) => html`
+    <path d="${label.from}L${label.x - 2},${label.y - 4}" stroke="#888"/>
+    <text x="${label.x}" y="${label.y}" font-size="12">${label.text}</text>`);
   return draw(up, { title, xLabel: metricTitle(across), notes: [key, ...notes] }, dots, [...yAxis(y, left, right), ...xAxis(x, bottom), ...texts]);
 }
 
