@@ -10,10 +10,17 @@ rules:
   - apiGroups: ['']
     resources: [nodes, namespaces, pods, persistentvolumes, persistentvolumeclaims, limitranges, resourcequotas]
     verbs: [list]
+  - {apiGroups: [''], resources: [services, replicationcontrollers], verbs: [list]}
   - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets, daemonsets], verbs: [list]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
   - {apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: [list]}
-  - {apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [list]}
+  - {apiGroups: [storage.k8s.io], resources: [storageclasses, csidrivers, csinodes], verbs: [list]}
+  - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [list]}
+  - {apiGroups: [node.k8s.io], resources: [runtimeclasses], verbs: [list]}
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    verbs: [list]
+  # With `list` on all ConfigMaps, dependencies are also inferred from them.
   - {apiGroups: [''], resources: [configmaps], resourceNames: [shoal-timings], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,6 +1,7 @@
 // Reads what a rehearsal needs to know about a cluster. It sends only GET requests, and never asks for a Secret.
 
 import type { ConfigMap, KubeObject } from '../cluster/objects/types.ts';
+import type { VolumeHealth } from '../cluster/state/replicated-volumes.ts';
 import { timingsConfigMap } from '../cluster/state/timings.ts';
 import { ApiError } from './client.ts';
 import type { Client } from './client.ts';
@@ -12,6 +13,10 @@ export interface Inventory {
   /** Null if the server is not Shoal, or doesn't let this user see them. */
   readonly members: readonly Member[] | null;
   readonly timings: Readonly<Record<string, string>>;
+  /** The copies of volumes, if the server is Shoal and lets this user see them. */
+  readonly volumes?: readonly VolumeHealth[];
+  /** Kinds that this user may not list. */
+  readonly unread?: readonly string[];
 }
 
 const kindsByVersion = {
@@ -22,22 +27,40 @@ const kindsByVersion = {
   'storage.k8s.io/v1': ['StorageClass'],
 };
 
+/** A rehearsal goes on without these, and says what it can't judge then. */
+const optionalKindsByVersion = {
+  'v1': ['Service', 'ConfigMap', 'ReplicationController'],
+  'admissionregistration.k8s.io/v1': ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'],
+  'autoscaling/v2': ['HorizontalPodAutoscaler'],
+  'node.k8s.io/v1': ['RuntimeClass'],
+  'storage.k8s.io/v1': ['CSIDriver', 'CSINode'],
+};
+
+const listed = (table: Readonly<Record<string, readonly string[]>>): { apiVersion: string; kind: string }[] =>
+  Object.entries(table).flatMap(([apiVersion, kinds]) => kinds.map((kind) => ({ apiVersion, kind })));
+
 export async function readInventory(client: Client): Promise<Inventory> {
-  const lists: KubeObject[][] = [];
-  for (const [apiVersion, kinds] of Object.entries(kindsByVersion)) {
-    for (const kind of kinds) lists.push((await client.list({ apiVersion, kind })).items);
+  const lists: KubeObject[][] = [], unread: string[] = [];
+  for (const kind of listed(kindsByVersion)) lists.push((await client.list(kind)).items);
+  for (const kind of listed(optionalKindsByVersion)) {
+    const list = await client.list(kind).catch(nullIfDenied);
+    if (list === null) unread.push(kind.kind);
+    else lists.push(list.items);
   }
-  const timings = await client.get<ConfigMap>({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap });
-  return { objects: lists.flat(), members: await readMembers(client), timings: timings?.data ?? {} };
+  const members = await readMembers(client);
+  const timings = await client.get<ConfigMap>({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap })
+    .catch(nullIfDenied);
+  const storage = members === null ? null : await client.request<{ volumes: VolumeHealth[] }>('GET', '/shoal/v1/volumes').catch(nullIfDenied);
+  return { objects: lists.flat(), members, timings: timings?.data ?? {}, volumes: storage?.volumes ?? [], unread };
+}
+
+function nullIfDenied(error: unknown): null {
+  if (error instanceof ApiError && (error.code === 403 || error.code === 404 || error.reason === 'NoKindMatch')) return null;
+  throw error;
 }
 
 async function readMembers(client: Client): Promise<Member[] | null> {
-  try {
-    return (await client.request<{ members: Member[] }>('GET', '/shoal/v1/status')).members;
-  } catch (error) {
-    if (error instanceof ApiError && (error.code === 403 || error.code === 404)) return null;
-    throw error;
-  }
+  return (await client.request<{ members: Member[] }>('GET', '/shoal/v1/status').catch(nullIfDenied))?.members ?? null;
 }
 
 export const ofKind = <T extends KubeObject>({ objects }: Inventory, kind: string): T[] =>

@@ -56,9 +56,21 @@ export function requestOf(pod: Pick<Pod, 'spec'>): PodRequest {
   }
   for (const container of spec.containers) running = combine(running, amountsOf(container, true), add);
   const hostPorts = hostPortsOf([...init.filter(isSidecar), ...spec.containers]);
-  const own = combine(running, peak, Math.max);
+  const own = withPodLevel(combine(running, peak, Math.max), spec);
   if (spec.overhead === undefined) return { ...own, hostPorts };
   return { ...combine(own, amountsOf({ resources: { requests: spec.overhead } }, false), add), hostPorts };
+}
+
+/** Shoal's API refuses pod-level resources, but a rehearsal meets them in Kubernetes' pods. */
+function withPodLevel(own: Amounts, spec: object): Amounts {
+  const { resources } = spec as Pick<Container, 'resources'>;
+  if (resources === undefined) return own;
+  const requested = amountsOf({ resources: { requests: resources.requests ?? {} } }, false);
+  const limited = amountsOf({ resources }, false);
+  // A limit stands in for the request only where no container makes one.
+  const cpu = requested.cpuMilli || own.cpuMilli || limited.cpuMilli;
+  const memory = requested.memoryBytes || own.memoryBytes || limited.memoryBytes;
+  return combine(own, { ...limited, cpuMilli: cpu, memoryBytes: memory, scoredCpuMilli: cpu, scoredMemoryBytes: memory }, Math.max);
 }
 
 /** Whether a pod holds another amount of CPU or memory than in an earlier version. */

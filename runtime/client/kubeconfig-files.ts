@@ -1,6 +1,7 @@
 // Finds kubeconfig files and merges them as kubectl does: the first file to define a name wins.
 
 import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { defaultDir } from '../host/default-dir.ts';
@@ -13,6 +14,8 @@ export interface KubeconfigFlags {
   readonly context?: string;
   /** Instead of the context's: another peer of the same cluster. */
   readonly server?: string;
+  /** Fall back to ~/.kube/config, for a command that also works on Kubernetes. */
+  readonly orKubectl?: boolean;
 }
 
 export interface Entry {
@@ -73,7 +76,7 @@ function readConfig(path: string): unknown {
   return config;
 }
 
-export function findKubeconfigs({ kubeconfig, dir }: KubeconfigFlags): [string, ...string[]] {
+export function findKubeconfigs({ kubeconfig, dir, orKubectl }: KubeconfigFlags): [string, ...string[]] {
   if (kubeconfig !== undefined) return [kubeconfig];
   if (dir !== undefined) {
     if (existsSync(join(dir, 'kubeconfig'))) return [join(dir, 'kubeconfig')];
@@ -81,7 +84,8 @@ export function findKubeconfigs({ kubeconfig, dir }: KubeconfigFlags): [string, 
   }
   // If none of the named files exists, the defaults would lead to another cluster.
   const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
-  const candidates = named.length > 0 ? named : ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig')];
+  const defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...orKubectl ? [join(homedir(), '.kube', 'config')] : []];
+  const candidates = named.length > 0 ? named : defaults;
   const [first, ...rest] = candidates.filter((path) => existsSync(path));
   if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
   throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`

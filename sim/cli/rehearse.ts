@@ -5,7 +5,6 @@ import { json } from 'node:stream/consumers';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { schedulerSchema } from '../policy/load.ts';
 import type { SchedulerSpec } from '../policy/load.ts';
-import { readNodeList } from '../rehearse/node-list.ts';
 import { rehearsalCsv, rehearsalPage, rehearsalText } from '../rehearse/output.ts';
 import { rehearse } from '../rehearse/rehearse.ts';
 import type { RehearseOptions } from '../rehearse/rehearse.ts';
@@ -19,19 +18,29 @@ interface Request extends OutputFlags, RehearseOptions {
   readonly filename?: string[];
   readonly nodes?: string;
   readonly schedulerPolicy?: string;
+  readonly failure?: string[];
+  readonly namespace?: string[];
 }
+
+/** Between lines of progress in a log. A rehearsal that ends sooner prints none. */
+const plainProgressMs = 5_000;
 
 export async function rehearseFromStdin(): Promise<void> {
   const request = await json(process.stdin) as Request;
   if (request.page !== undefined) checkPageName(request.page);
-  const source = request.source ?? { nodes: readNodeList(request.nodes ?? ''), manifests: request.filename };
+  const source = request.source ?? { nodes: request.nodes, files: request.filename ?? [] };
   const progress = createProgressLine(process.stderr);
+  let printedMs = performance.now();
   const rehearsal = await rehearse(source, {
     ...request,
+    failures: request.failure,
+    namespaces: request.namespace,
     scheduler: schedulerOf(request.schedulerPolicy),
     onProgress({ round, done, total }) {
       const phase = round > 0 ? `, trying fixes (round ${round})` : '';
-      progress.show(`${bar(done, total)} ${done} of ${total} failures${phase}`, null);
+      const text = `${done} of ${total} failures${phase}`, isDue = performance.now() - printedMs > plainProgressMs;
+      if (isDue) printedMs = performance.now();
+      progress.show(`${bar(done, total)} ${text}`, isDue ? text : null);
     },
   }).finally(progress.end);
   if (request.output === 'csv') process.stdout.write(rehearsalCsv(rehearsal));

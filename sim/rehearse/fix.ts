@@ -1,14 +1,21 @@
 // A proposed change to a cluster, and how it is applied to a snapshot.
 
-import { votersFor } from '../../cluster/log/voters.ts';
+import { strategicPatch } from '../../cluster/api/patch/strategic.ts';
+import { isPatchRefusal } from '../../cluster/api/patch/json.ts';
+import { builtIn } from '../../cluster/api/routing/registry.ts';
+import { assert, present } from '../../cluster/assert.ts';
+import { numberAt } from '../../cluster/objects/fields.ts';
+import type { Json } from '../../cluster/objects/json.ts';
+import type { PersistentVolume } from '../../cluster/objects/storage.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
-import { readInventory } from '../../sdk/inventory.ts';
-import type { Cluster } from '../runner/cluster.ts';
-import { settle } from '../runner/setup.ts';
+import { applicationId } from '../runner/applications.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
-import { withRestored } from './restore.ts';
-import { takeSnapshot } from './snapshot.ts';
+import { controlPlaneOf, spreadVoters } from './copy/membership.ts';
+import { ownersAmong } from './copy/owners.ts';
 import type { Snapshot } from './snapshot.ts';
+import { completed } from './sources.ts';
+import { asReplicated } from './volume-fixes.ts';
 
 export interface Fix {
   readonly description: string;
@@ -17,6 +24,8 @@ export interface Fix {
   /** Nodes to add, or to replace those of the same name. */
   readonly nodes?: readonly ScenarioNode[];
   readonly patch?: Patch;
+  /** A local claim that becomes a replicated one. */
+  readonly move?: { readonly namespace: string; readonly claim: string; readonly volume: string };
 }
 
 /** A strategic merge patch of an object's spec. */
@@ -24,30 +33,47 @@ interface Patch { readonly target: ObjectInput; readonly spec: object }
 
 export const quorumId = 'quorum';
 
-/** Patches go through the API and roll out as they would on the real cluster. */
-export function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> {
-  const nodes = new Map([...snapshot.nodes, ...fixes.flatMap((fix) => fix.nodes ?? [])].map((node) => [node.name, node]));
-  const isUp = (name: string): boolean => !snapshot.down.includes(name);
+/** A changed template rolls out: its pods are placed anew. */
+export async function applyFixes(snapshot: Snapshot, fixes: readonly Fix[]): Promise<Snapshot> {
+  const { objects, platform, down } = snapshot, ownerOf = ownersAmong(objects.workloads);
+  const nodes = [...new Map([...snapshot.nodes, ...fixes.flatMap((fix) => fix.nodes ?? [])].map((node) => [node.name, node])).values()];
+  const patches = Map.groupBy(fixes.flatMap(({ patch }) => patch ?? []), ({ target }) => applicationId(target as KubeObject));
+  const patched = <T extends KubeObject>(object: T): T => (patches.get(applicationId(object)) ?? []).reduce(withPatch<T>, object);
+  const rolled = new Set([...patches].filter(([, own]) => own.some(({ spec }) => 'template' in spec)).map(([id]) => id));
+  const scales = new Map(fixes.flatMap(({ helps: [id = ''], patch }) => {
+    const replicas = numberAt(patch?.spec, 'replicas') ?? numberAt(patch?.spec, 'minReplicas');
+    return replicas === undefined ? [] : [[id, replicas]];
+  }));
+  const moved = new Set(fixes.map(({ move }) => move?.volume));
+  const daemons = nodes.length > snapshot.nodes.length ? objects.workloads.filter(({ kind }) => kind === 'DaemonSet') : [];
   // Live nodes take over the votes of dead ones.
-  const candidates = new Set([...[...snapshot.voters, ...nodes.keys()].filter(isUp), ...snapshot.down]);
-  const changed = { ...snapshot, nodes: [...nodes.values()], voters: [...candidates].slice(0, votersFor(nodes.size)) };
-  return withRestored(changed, async (cluster) => {
-    for (const { patch } of fixes) if (patch !== undefined) await send(cluster, patch);
-    await settle(cluster);
-    const startups = new Map(snapshot.applications.map(({ id, startup }) => [id, startup]));
-    return takeSnapshot(await readInventory(cluster.client), snapshot, startups);
-  });
+  const isVoter = ({ name }: ScenarioNode): number => Number(snapshot.voters.includes(name));
+  const voters = platform === 'kubernetes' ? [...new Set([...snapshot.voters, ...controlPlaneOf(nodes.slice(snapshot.nodes.length), [])])]
+    : spreadVoters(nodes.filter(({ name }) => !down.includes(name)).sort((a, b) => isVoter(b) - isVoter(a)));
+  const changed: Snapshot = {
+    ...snapshot, nodes, voters: fixes.some((fix) => fix.nodes !== undefined) ? voters : snapshot.voters,
+    applications: snapshot.applications.map((each) => ({ ...each, replicas: scales.get(each.id) ?? each.replicas })),
+    objects: {
+      ...objects,
+      foundation: objects.foundation.map((object) =>
+        (object.kind === 'PersistentVolume' && moved.has(object.metadata.name) ? asReplicated(object as PersistentVolume) : object)),
+      pods: objects.pods.filter((pod) => !rolled.has(ownerOf(pod).id)),
+      workloads: objects.workloads.filter((each) => ownerOf(each).workload === each || !rolled.has(ownerOf(each).id)).map(patched),
+      limits: objects.limits.map(patched),
+    },
+  };
+  return (await completed(changed, new Set([...rolled, ...scales.keys(), ...daemons.map(applicationId)]))).snapshot;
 }
 
-async function send({ client }: Cluster, { target, spec }: Patch): Promise<void> {
-  const path = `${await client.pathOf(target, target.metadata.namespace)}/${target.metadata.name}`;
-  // A stand-in has its rollouts switched off.
-  const needsRollout = target.kind === 'StatefulSet' && 'template' in spec;
-  const rollout = needsRollout ? { updateStrategy: { type: 'RollingUpdate' } } : {};
-  await client.request('PATCH', path, { spec: { ...spec, ...rollout } }, 'application/strategic-merge-patch+json');
+function withPatch<T extends KubeObject>(object: T, { spec }: Patch): T {
+  const { schema } = present(builtIn.byKind(object.apiVersion, object.kind), `the kind ${object.kind}`);
+  const result = strategicPatch(object as unknown as Json, { spec } as Json, schema);
+  assert(!isPatchRefusal(result), 'a fix is a valid patch');
+  return result as unknown as T;
 }
 
-export function commandOf({ patch }: Fix): string | null {
+export function commandOf({ patch, move }: Fix): string | null {
+  if (move !== undefined) return `shoal volume move -n ${move.namespace} ${move.claim}`;
   if (patch === undefined) return null;
   const { target: { kind, metadata: { namespace = '', name } }, spec } = patch;
   return ['kubectl', '-n', namespace, 'patch', `${kind.toLowerCase()}/${name}`, '-p', JSON.stringify({ spec })]

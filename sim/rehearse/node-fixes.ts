@@ -6,7 +6,7 @@ import type { Pod } from '../../cluster/objects/types.ts';
 import { plural } from '../output/table.ts';
 import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
-import { memoryText } from './diagnosis.ts';
+import { memoryText } from './model/obstacles.ts';
 import { quorumId } from './fix.ts';
 import type { Fix } from './fix.ts';
 import type { Failure, Trial } from './report.ts';
@@ -17,7 +17,8 @@ import type { Weakness } from './workload-fixes.ts';
 export function quorumFixes(snapshot: Snapshot, trials: readonly Trial[]): Fix[] {
   const fatal = trials.filter(({ quorumLost }) => quorumLost).map(({ failure }) => failure);
   const [first] = fatal;
-  if (first === undefined) return [];
+  // Shoal makes voters of new nodes by itself. Growing Kubernetes' control plane is no matter of one command.
+  if (first === undefined || snapshot.platform === 'kubernetes') return [];
   const needed = fatal.some(({ kind }) => kind === 'pair') ? 5 : 3;
   const missing = needed - (snapshot.nodes.length - snapshot.down.length);
   if (missing > 0) return addNodes(snapshot, first, missing, [quorumId]);
@@ -55,7 +56,7 @@ export function capacityFixes(snapshot: Snapshot, weaknesses: readonly Weakness[
   const [worst] = [...Map.groupBy(shortages, ({ failure }) => failure)]
     .map(([failure, own]) => ({ failure, count: Math.ceil(own.reduce((sum, { nodes }) => sum + nodes, 0)) }))
     .sort((a, b) => b.count - a.count);
-  if (worst === undefined) return [];
+  if (worst === undefined || worst.count < 1) return [];
   const { failure, count } = worst;
   return addNodes(snapshot, failure, Math.min(count, failure.nodes.length), shortages.map(({ id }) => id));
 }

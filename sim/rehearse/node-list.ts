@@ -5,6 +5,7 @@ import { isOutageKey } from '../../cluster/objects/outages.ts';
 import { taintUnschedulable } from '../../actors/leader/node/lifecycle.ts';
 import { check } from '../scenario/file.ts';
 import { collectManifests } from '../scenario/manifests.ts';
+import type { Manifest } from '../scenario/manifests.ts';
 import { nodeGroup } from '../scenario/nodes.ts';
 import type { ScenarioInput } from '../scenario/schema.ts';
 import { objectName, quantity } from '../scenario/values.ts';
@@ -20,7 +21,11 @@ const nodeObject = z.object({
 
 export function readNodeList(given: string): ScenarioInput['nodes'] {
   if (/^\d+$/.test(given)) return [{ count: Number(given) }];
-  return collectManifests([given], '.', () => '--nodes').map(({ object, locate }) => {
+  return nodeGroupsOf(collectManifests([given], '.', () => '--nodes'));
+}
+
+export function nodeGroupsOf(manifests: readonly Manifest[]): ScenarioInput['nodes'] {
+  return manifests.map(({ object, locate }) => {
     const { metadata, spec, status } = check(object, nodeObject, locate);
     const { cpu, memory, pods = '110', ...resources } = status.allocatable;
     return {

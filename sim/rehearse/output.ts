@@ -5,7 +5,8 @@ import { html, htmlPage, htmlTable, listSection } from '../output/html.ts';
 import type { Markup } from '../output/html.ts';
 import { chartLegend, replicaChart } from '../output/replica-chart.ts';
 import { plural, printable, textTable } from '../output/table.ts';
-import { impactsOn, severity, verdict, weakFrom } from './report.ts';
+import { shortPath } from './copy/types.ts';
+import { impactsOn, isAlreadyDown as isDown, severity, verdict, weakFrom } from './report.ts';
 import type { Findings, Impact, Outcome, Rehearsal, RehearsedApplication } from './report.ts';
 
 interface Ranked extends RehearsedApplication { readonly impacts: readonly Impact[] }
@@ -14,7 +15,7 @@ interface Ranked extends RehearsedApplication { readonly impacts: readonly Impac
 const impactsShownMax = 4;
 
 export function rehearsalText(rehearsal: Rehearsal): string {
-  const { fixes, assumptions } = rehearsal;
+  const { fixes, assumptions, unknowns = [], cautions = [] } = rehearsal;
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : [[title, ...lines.map((line) => `  ${line}`)].map(printable).join('\n')];
   const [header = [], ...rows] = overview(rehearsal);
@@ -23,9 +24,12 @@ export function rehearsalText(rehearsal: Rehearsal): string {
     rows.length === 0 ? 'There are no applications.' : textTable([header.map((title) => title.toUpperCase()), ...rows]),
     ...section('The quorum is lost when', quorumLosses(rehearsal)),
     ...ranked(rehearsal).flatMap(({ name, impacts }) => section(name, lastingImpacts(impacts))),
+    ...section('Could not be judged', unknowns),
+    ...section('Cautions', cautions),
     ...section('Suggested fixes', fixes.flatMap(({ description, command }, i) =>
       [`${i + 1}. ${description}`, ...command === null ? [] : [`   ${command}`]])),
     ...section('Rehearsed again with these fixes', improvements(rehearsal)),
+    ...section('What applications need', requirements(rehearsal)),
     ...section('Assumptions', assumptions),
   ].join('\n\n');
 }
@@ -50,10 +54,13 @@ export function rehearsalPage(rehearsal: Rehearsal): string {
     <p class="${rehearsal.survives ? 'good' : 'bad'}"><b>${headline(rehearsal)}</b></p>
     ${htmlTable(overview(rehearsal))}
     ${listSection('The quorum is lost when', quorumLosses(rehearsal))}
+    ${listSection('Could not be judged', rehearsal.unknowns ?? [])}
+    ${listSection('Cautions', rehearsal.cautions ?? [])}
     ${listSection('Suggested fixes', rehearsal.fixes.map(({ description, command }) =>
       html`${description}${command === null ? '' : html`<pre>${command}</pre>`}`))}
     ${listSection('Rehearsed again with these fixes', improvements(rehearsal))}
     ${ranked(rehearsal).map(applicationSection)}
+    ${listSection('What applications need', requirements(rehearsal))}
     ${listSection('Assumptions', rehearsal.assumptions)}`);
 }
 
@@ -72,20 +79,36 @@ function applicationSection({ name, impacts }: Ranked): Markup {
     ${htmlTable([['When', 'Result', 'Why'], ...rows])}`;
 }
 
-const headline = ({ survives, trials }: Findings): string =>
-  `${survives ? 'The cluster survives all' : 'Weaknesses found in a rehearsal of'} ${plural(trials.length, 'failure')}.`;
+function headline({ survives, result, trials, namespaces }: Findings & Pick<Rehearsal, 'namespaces'>): string {
+  const [only] = trials.length === 1 ? trials : [], where = namespaces && `the namespace${namespaces.length === 1 ? '' : 's'} ${namespaces.join(', ')}`;
+  const failures = only === undefined ? plural(trials.length, 'failure') : `1 failure (${only.failure.title})`;
+  if (survives) return `${where === undefined ? 'The cluster' : `Every application in ${where}`} survives ${only ? '' : 'all '}${failures}.`;
+  const scope = where === undefined ? '' : `, for ${where}`;
+  if (result === 'unknown') return `Unknown: a rehearsal of ${failures}${scope} found no weakness, but could not judge everything.`;
+  return `Weaknesses found in a rehearsal of ${failures}${scope}.`;
+}
+
+function requirements({ applications }: Findings): string[] {
+  return applications.flatMap(({ name, needs, dependsOn = [], autoscaler, stopSeconds = 0 }) => {
+    const facts = [
+      ...needs === undefined ? [] : [`needs ${plural(needs.replicas, 'replica')} (${needs.source})`],
+      ...autoscaler === undefined ? [] : [`its autoscaler keeps ${autoscaler.min} to ${autoscaler.max} replicas`],
+      ...dependsOn.length === 0 ? [] : [`depends on ${dependsOn.map(({ service }) => shortPath(service)).join(', ')} (${dependsOn[0]?.source})`],
+      ...stopSeconds === 0 ? [] : [`takes up to ${stopSeconds} s to stop`],
+    ];
+    return facts.length === 0 ? [] : `${name}: ${facts.join('; ')}`;
+  });
+}
 
 const quorumLosses = ({ trials }: Findings): string[] =>
   trials.filter(({ quorumLost }) => quorumLost).map(({ failure }) => failure.title);
-
-const isDown = ({ ready, replicas }: RehearsedApplication): boolean => ready === 0 && replicas > 0;
 
 const verdictOf = (application: RehearsedApplication, outcome: Outcome | undefined): string =>
   isDown(application) ? 'already down' : verdict(outcome);
 
 const ranked = ({ applications, trials }: Findings): Ranked[] => applications
   .map((application) => ({ ...application, impacts: impactsOn(application.id, trials) }))
-  .sort((a, b) => severity(b.impacts[0]?.outcome) - severity(a.impacts[0]?.outcome));
+  .sort((a, b) => Number(isDown(b)) - Number(isDown(a)) || severity(b.impacts[0]?.outcome) - severity(a.impacts[0]?.outcome));
 
 function overview(findings: Findings): string[][] {
   return [['Application', 'Ready', 'Start-up', 'Worst case', 'When'], ...ranked(findings).map((application) => {
@@ -97,15 +120,18 @@ function overview(findings: Findings): string[][] {
   })];
 }
 
-/** Leaves out replicas that are simply replaced while others serve. */
+/** Leaves out replicas that are simply replaced while others serve. Each different verdict is shown before any repeats. */
 function lastingImpacts(impacts: readonly Impact[]): string[] {
-  const lines = impacts.filter(({ outcome }) => outcome.obstacle !== null || outcome.downSeconds !== 0)
+  const lasting = impacts.filter(({ outcome }) => outcome.obstacle !== null || severity(outcome) >= weakFrom);
+  const firsts = [...Map.groupBy(lasting, ({ outcome }) => verdict(outcome).replace(/\d+/, '')).values()].map(([first]) => first);
+  const shown = new Set([...new Set([...firsts, ...lasting])].slice(0, impactsShownMax));
+  const lines = lasting.filter((impact) => shown.has(impact))
     .map(({ trial, outcome }) => `${trial.failure.title}: ${verdict(outcome)} (${outcome.why})`);
-  const hidden = lines.splice(impactsShownMax).length;
+  const hidden = lasting.length - lines.length;
   return hidden === 0 ? lines : [...lines, `and ${hidden} more; see -o csv or --page`];
 }
 
-function improvements({ trials, afterFixes }: Rehearsal): string[] {
+function improvements({ trials, afterFixes, namespaces }: Rehearsal): string[] {
   if (afterFixes === null) return [];
   const changes = ranked(afterFixes).flatMap((application) => {
     const before = impactsOn(application.id, trials)[0]?.outcome, after = application.impacts[0]?.outcome;
@@ -113,5 +139,6 @@ function improvements({ trials, afterFixes }: Rehearsal): string[] {
     return `${application.name}: ${isDown(application) ? 'has no ready replica' : `${verdict(after)} at worst`}`;
   });
   const losses = quorumLosses(afterFixes).map((title) => `The quorum is still lost when ${title}.`);
-  return [...changes, ...losses, afterFixes.survives ? headline(afterFixes) : 'Some weaknesses remain.'];
+  const isWeak = !afterFixes.survives && afterFixes.result !== 'unknown';
+  return [...changes, ...losses, isWeak ? 'Some weaknesses remain.' : headline({ ...afterFixes, ...namespaces && { namespaces } })];
 }

@@ -2,12 +2,13 @@
 
 import { once } from 'node:events';
 import { extname } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { BadInput } from '../artefact.ts';
 import type { Failure, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
-import { runTrial } from './trial.ts';
-import type { TrialReply } from './worker.ts';
+import { openBench } from './trial.ts';
+import type { TrialReply, TrialRequest } from './worker.ts';
 
 export interface Pool {
   /** The trials come back in the order of the failures. */
@@ -21,12 +22,11 @@ export function createPool(size: number): Pool {
   const workers: Worker[] = [];
   let closed = false;
 
-  async function runInLane(lane: number, snapshot: Snapshot, failure: Failure): Promise<Trial> {
-    if (lane === 0) return runTrial(snapshot, failure);
+  async function ask(lane: number, request: TrialRequest): Promise<Trial | null> {
     const worker = workers[lane - 1] ??= new Worker(workerFile);
-    worker.postMessage({ snapshot, failure });
+    worker.postMessage(request);
     const [reply] = await once(worker, 'message') as [TrialReply];
-    if ('badInput' in reply) throw new BadInput(reply.badInput);
+    if (reply !== null && 'badInput' in reply) throw new BadInput(reply.badInput);
     return reply;
   }
 
@@ -35,12 +35,21 @@ export function createPool(size: number): Pool {
       const queue = failures.entries();
       const trials: Trial[] = [];
       let done = 0;
-      await Promise.all(Array.from({ length: size }, async (_, lane) => {
-        for (const [i, failure] of queue) {
-          if (closed) return;
-          trials[i] = await runInLane(lane, snapshot, failure);
-          onTrial(done += 1);
+      await Promise.all(Array.from({ length: Math.min(size, failures.length) }, async (_, lane) => {
+        const bench = lane === 0 ? await openBench(snapshot) : null;
+        if (bench === null) await ask(lane, { snapshot });
+        try {
+          for (const [i, failure] of queue) {
+            if (closed) return;
+            trials[i] = bench?.run(failure) ?? await ask(lane, { failure }) as Trial;
+            onTrial(done += 1);
+            // Lets the other lanes' replies in.
+            await setImmediate();
+          }
+        } finally {
+          bench?.close();
         }
+        if (bench === null) await ask(lane, {});
       }));
       return trials;
     },

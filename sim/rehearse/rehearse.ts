@@ -1,27 +1,40 @@
 // Rehearses every single failure of a cluster, then looks for fixes.
 
+import { readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { at } from '../../cluster/objects/fields.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { BadInput } from '../artefact.ts';
 import type { SchedulerSpec } from '../policy/load.ts';
+import { readDocuments } from '../scenario/file.ts';
+import { scenarioLimits } from '../scenario/limits.ts';
 import { loadScenario } from '../scenario/load.ts';
 import type { ScenarioSource } from '../scenario/load.ts';
+import { cautionsOf } from './cautions.ts';
+import { namespaceOf } from './copy/types.ts';
 import { commandOf } from './fix.ts';
 import { createPool } from './pool.ts';
 import { findRemedy } from './remedy.ts';
-import { isSurvived } from './report.ts';
+import { hasWeakness, isAlreadyDown, isSurvived } from './report.ts';
 import type { Findings, Rehearsal } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
-import { fromInventory, fromScenario } from './sources.ts';
-import type { Subject } from './sources.ts';
-import { failuresOf } from './trial.ts';
+import { fromFiles, fromInventory, fromScenario } from './sources.ts';
+import type { Files, Subject } from './sources.ts';
+import { parseTimingsChoice } from './timings.ts';
+import { chosenFailures, failuresOf } from './trial.ts';
 
 export interface RehearseOptions {
   /** Also fail every pair of nodes. */
   readonly pairs?: boolean | undefined;
+  /** Only these failures: `node=NAME`, `zone=NAME` or `drain=NAME`. Without a name, all of that kind. */
+  readonly failures?: readonly string[] | undefined;
+  /** Judge only the applications of these namespaces. The others still run. */
+  readonly namespaces?: readonly string[] | undefined;
+  /** `shoal`, `kubernetes`, single timings such as `nodeGrace=20s,toleration=1m`, or both. By default the cluster's own. */
+  readonly timings?: string | undefined;
   /** Whether to look for fixes. True by default. */
   readonly fixes?: boolean | undefined;
-  /** Threads. By default one for a small cluster, and otherwise one for each core. */
+  /** Threads. By default one, and one for each core if there is much to do. */
   readonly workers?: number | undefined;
   /** The scheduling policy, in place of the scenario's or the default. */
   readonly scheduler?: SchedulerSpec | undefined;
@@ -29,35 +42,44 @@ export interface RehearseOptions {
   readonly onProgress?: (progress: { round: number; done: number; total: number }) => void;
 }
 
-/** Nodes times pods below which starting threads costs more than it saves. */
-const parallelFrom = 200;
-/** By default, because each thread holds a whole simulated cluster. */
+/** Failures times pods below which starting threads costs more than it saves. */
+const parallelFrom = 1_000_000;
+/** By default, because each thread holds a copy of the cluster. */
 const workersMax = 8;
 
-export async function rehearse(source: ScenarioSource | Inventory, options: RehearseOptions = {}): Promise<Rehearsal> {
-  const { snapshot, assumptions } = await subjectOf(source, options.scheduler);
-  const isSmall = snapshot.nodes.length * snapshot.objects.pods.length < parallelFrom;
+export async function rehearse(source: ScenarioSource | Inventory | Files, options: RehearseOptions = {}): Promise<Rehearsal> {
+  const { snapshot, assumptions, unknowns: doubts } = await subjectOf(source, options);
+  const { namespaces = [], failures: choices = [] } = options;
+  const empty = namespaces.find((namespace) => snapshot.applications.every(({ id }) => namespaceOf(id) !== namespace));
+  if (empty !== undefined) throw new BadInput(`the namespace "${empty}" has no applications`);
+  const isJudged = (namespace: string): boolean => namespaces.length === 0 || namespace === '' || namespaces.includes(namespace);
+  const unknowns = doubts.filter(([namespace]) => isJudged(namespace)).map(([, text]) => text);
+  const failuresIn = (subject: Snapshot): ReturnType<typeof failuresOf> =>
+    (choices.length > 0 ? chosenFailures(subject, choices) : failuresOf(subject, options.pairs ?? false));
+  const isSmall = failuresIn(snapshot).length * snapshot.objects.pods.length < parallelFrom;
   const { workers = isSmall ? 1 : Math.min(availableParallelism(), workersMax) } = options;
   if (!Number.isInteger(workers) || workers < 1) throw new BadInput('the number of workers must be 1 or more');
   const pool = createPool(workers);
   let round = 0;
 
   async function examine(subject: Snapshot): Promise<Findings> {
-    const failures = failuresOf(subject, options.pairs ?? false);
-    const total = failures.length;
-    const trials = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total }));
+    const failures = failuresIn(subject), total = failures.length;
+    const all = await pool.run(subject, failures, (done) => options.onProgress?.({ round, done, total }));
     round += 1;
-    const { applications } = subject;
-    const survives = applications.every(({ ready, replicas }) => ready > 0 || replicas === 0) && trials.every(isSurvived);
-    return { survives, applications, trials };
+    const trials = all.map((trial) =>
+      ({ ...trial, outcomes: Object.fromEntries(Object.entries(trial.outcomes).filter(([id]) => isJudged(namespaceOf(id)))) }));
+    const applications = subject.applications.filter(({ id }) => isJudged(namespaceOf(id)));
+    const isWeak = applications.some(isAlreadyDown) || trials.some(hasWeakness);
+    const survives = !isWeak && unknowns.length === 0 && trials.every(isSurvived);
+    return { survives, result: isWeak ? 'weak' : survives ? 'survives' : 'unknown', unknowns, applications, trials };
   }
 
   try {
     const original = { fixes: [], snapshot, findings: await examine(snapshot) };
     const { fixes, findings } = options.fixes === false ? original : await findRemedy(original, examine);
     return {
-      ...original.findings,
-      assumptions: [...assumptions, 'Applications don\'t depend on each other, and their containers stop promptly.'],
+      ...original.findings, platform: snapshot.platform, voters: snapshot.voters, ...namespaces.length > 0 && { namespaces },
+      assumptions, cautions: cautionsOf(snapshot, original.findings),
       fixes: fixes.map((fix) => ({ description: fix.description, command: commandOf(fix) })),
       afterFixes: fixes.length === 0 ? null : findings,
     };
@@ -66,8 +88,20 @@ export async function rehearse(source: ScenarioSource | Inventory, options: Rehe
   }
 }
 
-async function subjectOf(source: ScenarioSource | Inventory, scheduler: SchedulerSpec | undefined): Promise<Subject> {
-  if (typeof source !== 'string' && 'objects' in source) return fromInventory(source, scheduler);
+async function subjectOf(source: ScenarioSource | Inventory | Files, { scheduler, timings }: RehearseOptions): Promise<Subject> {
+  const choice = timings === undefined ? undefined : parseTimingsChoice(timings);
+  if (typeof source === 'string' && hasObjects(source)) return fromFiles({ files: [source] }, scheduler, choice);
+  if (typeof source !== 'string' && 'files' in source) return fromFiles(source, scheduler, choice);
+  if (typeof source !== 'string' && 'objects' in source) return fromInventory(source, scheduler, choice);
   const scenario = await loadScenario(source);
-  return fromScenario(scheduler === undefined ? scenario : { ...scenario, scheduler, baseDir: '.' });
+  return fromScenario(scheduler === undefined ? scenario : { ...scenario, scheduler, baseDir: '.' }, choice);
+}
+
+/** Whether it is a folder, or a file of Kubernetes objects rather than a scenario. */
+function hasObjects(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return false;
+  // Parsing a large dump only to recognise it would double the time.
+  if (stats.isDirectory() || (stats.size < scenarioLimits.fileBytesMax && /^kind: /m.test(readFileSync(path, 'utf8')))) return true;
+  return at(readDocuments(path)[0]?.value, 'kind') !== undefined;
 }

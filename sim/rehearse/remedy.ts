@@ -2,13 +2,13 @@
 // cluster, and repeats every trial. Only a set of fixes that was rehearsed exactly as reported is returned.
 
 import { applicationId } from '../runner/applications.ts';
-import type { Workload } from '../runner/applications.ts';
 import { applyFixes, quorumId } from './fix.ts';
 import type { Fix } from './fix.ts';
 import { capacityFixes, quorumFixes } from './node-fixes.ts';
-import { impactsOn, severity, weakFrom } from './report.ts';
+import { impactsOn, isWeakness, severity } from './report.ts';
 import type { Findings } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
+import { volumeFixes } from './volume-fixes.ts';
 import { workloadFixes } from './workload-fixes.ts';
 
 export interface Attempt { readonly fixes: readonly Fix[]; readonly snapshot: Snapshot; readonly findings: Findings }
@@ -46,17 +46,16 @@ export async function findRemedy(
 }
 
 function propose({ snapshot, findings: { applications, trials } }: Attempt): Fix[] {
-  const standIns = snapshot.objects.workloads as unknown as Workload[];
-  const workloads = new Map(standIns.map((each) => [applicationId(each), each]));
+  const workloads = new Map(snapshot.objects.workloads.map((each) => [applicationId(each), each]));
   const weaknesses = applications.flatMap((application) => {
     const workload = workloads.get(application.id);
-    const impacts = impactsOn(application.id, trials).filter(({ outcome }) => severity(outcome) >= weakFrom);
-    return workload === undefined || workload.kind === 'DaemonSet' ? [] : { ...application, workload, impacts };
+    const impacts = impactsOn(application.id, trials).filter(({ outcome }) => isWeakness(outcome));
+    return workload === undefined || workload.kind === 'DaemonSet' ? [] : { ...application, ...snapshot.traits[application.id], workload, impacts };
   });
   // A lost quorum hides every other obstacle.
   const forQuorum = quorumFixes(snapshot, trials);
   if (forQuorum.length > 0) return forQuorum;
-  return [...capacityFixes(snapshot, weaknesses), ...weaknesses.flatMap((each) => workloadFixes(snapshot, each))];
+  return [...capacityFixes(snapshot, weaknesses), ...weaknesses.flatMap((each) => [...workloadFixes(snapshot, each), ...volumeFixes(snapshot, each)])];
 }
 
 function improves(id: string, before: Findings, after: Findings): boolean {
@@ -66,5 +65,7 @@ function improves(id: string, before: Findings, after: Findings): boolean {
     const application = applications.find((each) => each.id === id);
     return application === undefined ? Infinity : application.replicas - application.ready;
   };
-  return worst(after) < worst(before) && unready(after) <= unready(before);
+  const weaknesses = ({ trials }: Findings): number => trials.filter(({ outcomes }) => isWeakness(outcomes[id])).length;
+  const isBetter = worst(after) < worst(before) || (worst(after) === worst(before) && weaknesses(after) < weaknesses(before));
+  return isBetter && unready(after) <= unready(before);
 }

@@ -1,4 +1,4 @@
-// Rebuilds a snapshot in a new simulated cluster.
+// Rebuilds a snapshot on simulated peers, with Raft, gossip and kubelets. The model of trials is checked against that.
 
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Node } from '../../cluster/objects/types.ts';
@@ -12,7 +12,9 @@ import { withCluster } from '../runner/cluster.ts';
 import type { Cluster } from '../runner/cluster.ts';
 import { createInjector } from '../runner/inject.ts';
 import { prepareNodes, settle, waitUntil } from '../runner/setup.ts';
+import { scenarioLimits } from '../scenario/limits.ts';
 import type { Snapshot } from './snapshot.ts';
+import { ballastImage, standInsOf } from './stand-ins.ts';
 import type { StandIn } from './stand-ins.ts';
 
 /** Time for ReplicaSets to adopt their pods before Deployments look at them. */
@@ -21,7 +23,8 @@ const adoptionMs = 200;
 const seedsTriedMax = 30;
 
 export function withRestored<T>(snapshot: Snapshot, script: (cluster: Cluster) => Promise<T>): Promise<T> {
-  return withCluster(snapshot, async (cluster) => {
+  const images = [{ match: ballastImage, run: scenarioLimits.durationMsMax }, { match: '*', startup: 0, run: 0 }];
+  return withCluster({ ...snapshot, images }, async (cluster) => {
     await restoreNodes(cluster, snapshot);
     await restoreObjects(cluster, snapshot);
     const [short] = await settleAsBefore(cluster, snapshot);
@@ -49,7 +52,8 @@ async function restoreNodes(cluster: Cluster, { down }: Snapshot): Promise<void>
     .every((node) => (readyStatus(node) === 'True') !== down.includes(node.metadata.name)));
 }
 
-async function restoreObjects(cluster: Cluster, { objects }: Snapshot): Promise<void> {
+async function restoreObjects(cluster: Cluster, snapshot: Snapshot): Promise<void> {
+  const objects = standInsOf(snapshot);
   const create = (standIns: readonly StandIn[]): Promise<void> => applyManifests(cluster, standIns.map((object) =>
     ({ object, locate: () => `cannot reproduce ${object.kind} ${object.metadata.name} in the simulator` })), 'create');
   await create(objects.foundation);

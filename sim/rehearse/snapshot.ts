@@ -1,112 +1,128 @@
-// Turns an inventory into plain data from which each trial rebuilds the cluster, with the same placements.
+// Turns an inventory into the copy that trials start from: whole objects, with every pod on its node, less their secrets.
 
-import { limits } from '../../cluster/limits.ts';
 import { quorum } from '../../cluster/log/voters.ts';
-import { isReady } from '../../cluster/objects/conditions.ts';
-import { controllerOf } from '../../cluster/objects/objects.ts';
 import { isActive } from '../../cluster/objects/pod-state.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
 import type { KubeObject, Node, Pod } from '../../cluster/objects/types.ts';
 import { parseTimings } from '../../cluster/state/timings.ts';
-import { readyStatus, taintNotReady, taintUnreachable, taintUnschedulable } from '../../actors/leader/node/lifecycle.ts';
-import { ofKind } from '../../sdk/inventory.ts';
+import type { Timings } from '../../cluster/state/timings.ts';
+import { readyStatus } from '../../actors/leader/node/lifecycle.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
 import { BadInput } from '../artefact.ts';
-import { applicationId, runsToCompletion } from '../runner/applications.ts';
 import type { Workload } from '../runner/applications.ts';
-import { displayName } from '../runner/result.ts';
-import { scenarioLimits } from '../scenario/limits.ts';
-import { defaultVoters } from '../scenario/load.ts';
 import type { ClusterSpec } from '../scenario/load.ts';
-import { capacityOf } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
-import type { RehearsedApplication, Startup } from './report.ts';
-import { ballastImage, claimStandIn, podStandIn, standIn, volumeStandIn, workloadStandIn } from './stand-ins.ts';
-import type { StandIn } from './stand-ins.ts';
+import type { ImageRule } from '../scenario/schema.ts';
+import { kubernetesTimings } from '../scenario/values.ts';
+import { describeApplications } from './copy/applications.ts';
+import { controlPlaneOf, describeNode, platformOf, spreadVoters } from './copy/membership.ts';
+import { workloadKinds } from './copy/owners.ts';
+import { startupEstimator } from './copy/pod-times.ts';
+import { redact } from './copy/redact.ts';
+import { ofKind } from './copy/types.ts';
+import type { Snapshot } from './copy/types.ts';
+import { kubernetesDefaults } from './model/limits.ts';
+import { unstored } from './model/placer.ts';
+import type { Platform, Startup } from './report.ts';
 import { measureStartup } from './startup.ts';
+import type { TimingsChoice } from './timings.ts';
 
-export interface Snapshot extends ClusterSpec {
-  /** Nodes that have failed already. */
-  readonly down: readonly string[];
-  readonly applications: readonly RehearsedApplication[];
-  /** In the order in which they are restored. Workloads adopt the pods; limits apply only to later pods. */
-  readonly objects: Readonly<Record<'foundation' | 'pods' | 'workloads' | 'limits', readonly StandIn[]>>;
+export type { Snapshot };
+
+export interface Settings extends Pick<ClusterSpec, 'seed' | 'scheduler' | 'baseDir'> {
+  readonly timingsChoice?: TimingsChoice | undefined;
+  /** For objects that come from files. */
+  readonly files?: {
+    /** In place of the inventory's Nodes. */
+    readonly nodes?: readonly ScenarioNode[];
+    readonly platform?: Platform | undefined;
+    readonly timings?: Timings | undefined;
+    readonly voters?: readonly string[];
+    readonly images: readonly ImageRule[];
+  };
 }
 
-export function takeSnapshot(
-  inventory: Inventory, settings: Pick<ClusterSpec, 'seed' | 'scheduler' | 'baseDir'>,
-  startups: ReadonlyMap<string, Startup> = new Map(),
-): Snapshot {
-  const all = <T extends KubeObject>(...kinds: string[]): T[] => kinds.flatMap((kind) => ofKind<T>(inventory, kind));
-  const { nodes, voters, down } = membershipOf(inventory);
+const foundationKinds = [
+  'PriorityClass', 'RuntimeClass', 'StorageClass', 'CSIDriver', 'CSINode', 'PersistentVolume', 'PersistentVolumeClaim',
+];
+
+/** Pods that have no status yet are kept, for `populate` to place. */
+export function takeSnapshot(inventory: Inventory, settings: Settings, startups: ReadonlyMap<string, Startup> = new Map()): Snapshot {
+  const { objects } = inventory, { seed, scheduler, baseDir, files, timingsChoice } = settings;
+  const copies = <T extends KubeObject>(...kinds: string[]): T[] => kinds.flatMap((kind) => ofKind<T>(objects, kind)).map(redact);
+  const membership = membershipOf(inventory, settings), { nodes, down, platform } = membership;
   const up = new Set(nodes.map(({ name }) => name).filter((name) => !down.includes(name)));
-  const pods = all<Pod>('Pod').filter((pod) => isActive(pod) && up.has(pod.spec.nodeName ?? ''));
-  const workloads = all<Workload>('ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet')
-    .filter(({ spec, metadata }) => spec.replicas !== 0 && metadata.deletionTimestamp === undefined);
-
-  const byUid = new Map(workloads.map((workload) => [workload.metadata.uid, workload]));
-  const ownerOrSelf = (object: KubeObject): KubeObject => byUid.get(controllerOf(object)?.uid ?? '') ?? object;
-  const rootOf = (object: KubeObject): KubeObject => ownerOrSelf(ownerOrSelf(object));
-  const isBallast = (pod: Pod): boolean => runsToCompletion(pod) || (controllerOf(pod) !== null && rootOf(pod) === pod);
-  const podsByRoot = Map.groupBy(pods.filter((pod) => !isBallast(pod)), rootOf);
-  const startupOf = (root: KubeObject): Startup =>
-    startups.get(applicationId(root)) ?? measureStartup(podsByRoot.get(root) ?? []);
-
-  const applications = [...new Set([...workloads.map(rootOf), ...podsByRoot.keys()])].map((root) => {
-    const own = podsByRoot.get(root) ?? [];
-    return {
-      id: applicationId(root), name: displayName(root.metadata), startup: startupOf(root),
-      ready: own.filter(isReady).length, replicas: (root as Workload).spec.replicas ?? own.length,
-    };
+  const active = ofKind<Pod>(objects, 'Pod').filter(isActive);
+  const pods = active.filter(({ spec, status }) => status?.phase === undefined || up.has(spec.nodeName ?? ''));
+  const workloads = workloadKinds.flatMap((kind) => ofKind<Workload>(objects, kind))
+    .filter(({ apiVersion, spec, metadata }) => /^(apps\/)?v1$/.test(apiVersion) && spec.replicas !== 0 && metadata.deletionTimestamp === undefined);
+  const estimate = startupEstimator(files?.images ?? []), running = new Set(pods);
+  const described = describeApplications({
+    objects, workloads,
+    // A pod on a dead node is no longer ready, whatever it last said.
+    pods: active.map((pod) => (running.has(pod) ? pod : { ...pod, status: {} })),
+    startupOf: (id, own, spec) => startups.get(id) ?? (files === undefined || own.some(({ status }) => status?.phase !== undefined)
+      ? measureStartup(own) : { seconds: estimate(spec), source: 'assumed' }),
   });
-  const { seed, scheduler, baseDir } = settings;
+  const { preset, given } = timingsChoice ?? {};
+  const own = files?.timings ?? (platform === 'shoal' ? parseTimings(inventory.timings) : timingsOfKubernetes(ofKind(objects, 'Node')));
+  const base = preset === undefined ? own : { shoal: parseTimings({}), kubernetes: kubernetesTimings }[preset];
   return {
-    seed, scheduler, baseDir, nodes, voters, down, applications,
-    timings: parseTimings(inventory.timings),
-    images: [{ match: ballastImage, run: scenarioLimits.durationMsMax }, { match: '*', startup: 0, run: 0 }],
+    seed, scheduler, baseDir, ...membership, images: [],
+    timings: { ...base, ...given },
+    overridesTolerations: preset !== undefined || given?.tolerationSeconds !== undefined || files?.timings !== undefined,
+    // Inventories of earlier releases have neither Services nor RuntimeClasses.
+    complete: files !== undefined ? [] : ['PriorityClass', ...['RuntimeClass', 'Service'].filter((kind) => inventory.unread?.includes(kind) === false)],
+    copies: Object.fromEntries((inventory.volumes ?? []).map(({ name, copies: own, requiredCopies }) =>
+      [name, { nodes: own.filter(({ state }) => state === 'InSync').map(({ node }) => node), required: requiredCopies }])),
+    applications: described.map(({ application }) => application),
+    traits: Object.fromEntries(described.map(({ application, traits }) => [application.id, traits])),
     objects: {
-      foundation: [
-        ...all('Namespace').map(standIn),
-        // Every cluster has these classes already.
-        ...all('PriorityClass').filter(({ metadata }) => !metadata.name.startsWith('system-')).map(standIn),
-        ...all('StorageClass').filter(({ metadata }) => metadata.name !== 'local').map(standIn),
-        ...all<PersistentVolume>('PersistentVolume').filter(({ status }) => status?.phase !== 'Released')
-          .map(volumeStandIn),
-        ...all<PersistentVolumeClaim>('PersistentVolumeClaim').map(claimStandIn),
-      ],
-      pods: pods.map((pod) => podStandIn(pod, isBallast(pod))),
-      workloads: workloads.map((workload) => workloadStandIn(workload, startupOf(rootOf(workload)).seconds)),
-      limits: all('LimitRange', 'ResourceQuota', 'PodDisruptionBudget').map(standIn),
+      foundation: [...namespacesOf(objects), ...copies(...foundationKinds)],
+      pods: pods.map(redact),
+      workloads: workloads.map(redact),
+      limits: copies('LimitRange', 'ResourceQuota', 'PodDisruptionBudget'),
+      routing: copies('Service', 'MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'),
     },
   };
 }
 
-function membershipOf(inventory: Inventory): Pick<Snapshot, 'nodes' | 'voters' | 'down'> {
-  const found = ofKind<Node>(inventory, 'Node');
+type Membership = Pick<Snapshot, 'platform' | 'nodes' | 'voters' | 'leader' | 'down' | 'runtimes'>;
+
+function membershipOf({ objects, members }: Inventory, { files, timingsChoice }: Settings): Membership {
+  const found = files?.nodes === undefined ? ofKind<Node>(objects, 'Node') : [];
+  const platform = (members === null ? files?.platform ?? platformOf(found) : 'shoal') ?? timingsChoice?.preset ?? 'shoal';
   // The first nodes to join are the likeliest voters.
-  if (inventory.members === null) found.sort((a, b) => createdMs(a) - createdMs(b));
-  if (found.length === 0 || found.length > limits.membersMax) {
-    throw new BadInput(`a rehearsal needs 1 to ${limits.membersMax} nodes, but the cluster has ${found.length}`);
-  }
-  const nodes = found.map(describeNode);
+  if (members === null && platform === 'shoal') found.sort((a, b) => createdMs(a) - createdMs(b));
+  const nodes = files?.nodes ?? found.map(describeNode);
   const down = found.filter((node) => readyStatus(node) !== 'True').map(({ metadata }) => metadata.name);
   const up = nodes.filter(({ name }) => !down.includes(name));
-  const voters = inventory.members?.filter(({ voter }) => voter).map(({ name }) => name) ?? defaultVoters(up);
-  const isLeaderless = inventory.members?.every(({ leader }) => !leader) ?? false;
-  if (isLeaderless || up.filter(({ name }) => voters.includes(name)).length < quorum(voters.length)) {
-    throw new BadInput('the cluster has no quorum of Ready nodes right now; see `shoal status`, then try again');
+  if (up.length === 0) throw new BadInput(`a rehearsal needs a node that is Ready, but the cluster has ${nodes.length === 0 ? 'no nodes' : 'none'}`);
+  const isNamed = ({ name }: ScenarioNode): number => Number(files?.voters?.includes(name) ?? false);
+  const voters = platform === 'kubernetes' ? controlPlaneOf(nodes, ofKind(objects, 'Pod'))
+    : members?.filter(({ voter }) => voter).map(({ name }) => name) ?? spreadVoters(up.toSorted((a, b) => isNamed(b) - isNamed(a)));
+  const isLeaderless = members?.every(({ leader }) => !leader) ?? false;
+  if (isLeaderless || (voters.length > 0 && up.filter(({ name }) => voters.includes(name)).length < quorum(voters.length))) {
+    throw new BadInput(`the cluster has no quorum of Ready nodes right now; see ${platform === 'shoal' ? '`shoal status`' : '`kubectl get nodes`'}, then try again`);
   }
-  return { nodes, voters, down };
+  const runtimes = Object.fromEntries((platform === 'shoal' ? found : [])
+    .map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.['containerRuntimeVersion'] ?? '']));
+  return { platform, nodes, voters, down, runtimes, leader: members?.find(({ leader }) => leader)?.name ?? voters[0] };
 }
 
-const createdMs = ({ metadata }: Node): number => Date.parse(metadata.creationTimestamp);
+const createdMs = ({ metadata }: Node): number => Date.parse(metadata.creationTimestamp) || 0;
 
-function describeNode({ metadata: { name, labels = {} }, spec, status }: Node): ScenarioNode {
-  const derived = [taintNotReady, taintUnreachable, taintUnschedulable];
-  return {
-    name, labels, group: name,
-    capacity: capacityOf(status?.allocatable ?? status?.capacity ?? {}),
-    taints: (spec?.taints ?? []).filter(({ key }) => !derived.includes(key)).map(({ timeAdded, ...taint }) => taint),
-    unschedulable: spec?.unschedulable ?? false,
-  };
+/** The grace period can't be read from a cluster, so its release decides. Tolerations stand in each pod. */
+function timingsOfKubernetes(nodes: readonly Node[]): Timings {
+  const minors = nodes.map(({ status }) => Number(/^v1\.(\d+)/.exec(status?.nodeInfo?.['kubeletVersion'] ?? '')?.[1]));
+  const isOld = minors.length > 0 && minors.every((minor) => minor < 32);
+  return isOld ? { ...kubernetesTimings, nodeGraceSeconds: kubernetesDefaults.oldNodeGraceSeconds } : kubernetesTimings;
+}
+
+/** Also those that objects only refer to. Each has the label that the API server gives it. */
+function namespacesOf(objects: readonly KubeObject[]): KubeObject[] {
+  const known = new Map(ofKind(objects, 'Namespace').map((namespace) => [namespace.metadata.name, redact(namespace).metadata]));
+  return [...new Set([...known.keys(), ...objects.flatMap(({ metadata }) => metadata.namespace || [])])].map((name) => {
+    const metadata = known.get(name) ?? { ...unstored, name };
+    return { apiVersion: 'v1', kind: 'Namespace', metadata: { ...metadata, labels: { ...metadata.labels, 'kubernetes.io/metadata.name': name } } };
+  });
 }

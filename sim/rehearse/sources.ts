@@ -1,71 +1,102 @@
-// The cluster to rehearse: a live one as it was read, or one that is first started from a scenario.
+// The cluster to rehearse: a live one as it was read, a scenario, or files of manifests and dumped objects.
 
-import { controllerOf } from '../../cluster/objects/objects.ts';
-import { isActive } from '../../cluster/objects/pod-state.ts';
-import type { Pod } from '../../cluster/objects/types.ts';
-import { ofKind, readInventory } from '../../sdk/inventory.ts';
+import type { Node } from '../../cluster/objects/types.ts';
 import type { Inventory } from '../../sdk/inventory.ts';
+import { BadInput } from '../artefact.ts';
+import { loadPolicy } from '../policy/load.ts';
 import type { SchedulerSpec } from '../policy/load.ts';
-import { isWorkload, runsToCompletion } from '../runner/applications.ts';
-import type { Workload } from '../runner/applications.ts';
-import { applyManifests } from '../runner/apply.ts';
-import { withCluster } from '../runner/cluster.ts';
-import { displayName } from '../runner/result.ts';
-import { imageWarnings, setupWarnings } from '../runner/run.ts';
-import { prepareNodes, settle } from '../runner/setup.ts';
+import { applicationId } from '../runner/applications.ts';
+import { check } from '../scenario/file.ts';
 import type { Scenario } from '../scenario/load.ts';
-import { seedElecting } from './restore.ts';
+import { collectManifests } from '../scenario/manifests.ts';
+import type { Manifest } from '../scenario/manifests.ts';
+import { expandNodes, nodeGroup } from '../scenario/nodes.ts';
+import type { ScenarioNode } from '../scenario/nodes.ts';
+import { checkSize } from '../scenario/size.ts';
+import { assumptionsOf, listing, unknownsOf, unusedImageRules } from './assumptions.ts';
+import { platformOf } from './copy/membership.ts';
+import { ofKind } from './copy/types.ts';
+import { loadManifests } from './manifests.ts';
+import { populate } from './model/populate.ts';
+import type { Populated } from './model/populate.ts';
+import { nodeGroupsOf, readNodeList } from './node-list.ts';
 import { takeSnapshot } from './snapshot.ts';
-import type { Snapshot } from './snapshot.ts';
-import { recordStartups } from './startup.ts';
+import type { Settings, Snapshot } from './snapshot.ts';
+import type { TimingsChoice } from './timings.ts';
 
-export interface Subject { readonly snapshot: Snapshot; readonly assumptions: readonly string[] }
+export interface Subject extends Populated {
+  /** What can't be judged, by namespace; the empty one concerns all. */
+  readonly unknowns: readonly (readonly [namespace: string, text: string])[];
+}
 
-export async function fromInventory(inventory: Inventory, scheduler: SchedulerSpec | undefined): Promise<Subject> {
-  const snapshot = takeSnapshot(inventory, { seed: 1, scheduler, baseDir: '.' });
-  const seed = await seedElecting(inventory.members?.find(({ leader }) => leader)?.name, snapshot);
-  const rolling = ofKind<Workload>(inventory, 'Deployment')
-    .filter(({ spec, status }) => (status?.updatedReplicas ?? 0) < (spec.replicas ?? 1));
-  const assumptions = [
-    ...inventory.members !== null ? [] : [
-      `Assumed voters: ${snapshot.voters.join(', ')}. Only an administrator of a Shoal cluster can read the real ones.`,
-    ],
-    ...scheduler === undefined ? ['The peers use the default scheduling policy; if not, pass --scheduler-policy.'] : [],
-    ...listing('These nodes are not Ready, and count as dead', snapshot.down),
-    ...listing('Results may be off for unfinished rollouts', rolling.map(({ metadata }) => displayName(metadata))),
-    ...unjudged(inventory),
+/** Files or folders of manifests, or the output of `kubectl get -A -o yaml`. */
+export interface Files {
+  readonly files: readonly string[];
+  /** A number, or a file of Nodes. By default the Nodes among the files. */
+  readonly nodes?: string | undefined;
+}
+
+const placedAnew = 'Pods are where the scheduler puts them in an empty cluster.';
+
+export function fromInventory(inventory: Inventory, scheduler: SchedulerSpec | undefined, timingsChoice?: TimingsChoice): Promise<Subject> {
+  return subjectOf(inventory, { seed: 1, scheduler, baseDir: '.', timingsChoice }, new Set(), []);
+}
+
+export function fromScenario(scenario: Scenario, timingsChoice?: TimingsChoice): Promise<Subject> {
+  const { nodes, voters, images, timings, manifests } = scenario;
+  const unused = (['faults', 'changes', 'controllers', 'expect'] as const).filter((key) => scenario[key].length > 0);
+  const { objects, fresh, hasPlacements } = loadChecked(manifests, nodes);
+  const notes = [
+    ...hasPlacements ? [] : [placedAnew], ...listing('These sections apply only to `shoal sim run`', unused), ...unusedImageRules(scenario, objects),
   ];
-  return { snapshot: { ...snapshot, seed }, assumptions };
+  const files = { nodes: nodes.map(withPlatformLabels), voters, images, timings };
+  return subjectOf({ objects, members: null, timings: {} }, { ...scenario, timingsChoice, files }, fresh, notes);
 }
 
-export function fromScenario(scenario: Scenario): Promise<Subject> {
-  return withCluster(scenario, async (cluster) => {
-    const startups = recordStartups(cluster);
-    await prepareNodes(cluster);
-    // The first second of a cluster would count towards the start-up times.
-    await settle(cluster);
-    await applyManifests(cluster, scenario.manifests);
-    await settle(cluster);
-    const inventory = await readInventory(cluster.client);
-    const unused = (['faults', 'changes', 'controllers', 'expect'] as const).filter((key) => scenario[key].length > 0);
-    const assumptions = [
-      `Pods are where the scheduler puts them in an empty cluster. Voters: ${scenario.voters.join(', ')}.`,
-      ...listing('These sections apply only to `shoal sim run`', unused),
-      ...setupWarnings(cluster, scenario),
-      ...imageWarnings(cluster, scenario),
-      ...unjudged(inventory),
-    ];
-    return { snapshot: takeSnapshot(inventory, scenario, startups), assumptions };
-  });
+export function fromFiles(source: Files, scheduler: SchedulerSpec | undefined, timingsChoice?: TimingsChoice): Promise<Subject> {
+  const isNode = ({ object }: Manifest): boolean => object.kind === 'Node', isCount = /^\d+$/.test(source.nodes ?? '');
+  const given = collectManifests(source.files, '.', () => '-f');
+  const listed = source.nodes === undefined || isCount ? given.filter((each) => isNode(each) && !isCount)
+    : collectManifests([source.nodes], '.', () => '--nodes');
+  if (listed.length === 0 && !isCount) throw new BadInput('the files have no Nodes; add --nodes with a number, or with the output of `kubectl get nodes -o yaml`');
+  const groups = isCount ? readNodeList(source.nodes ?? '') : nodeGroupsOf(listed);
+  // A Node's name may be longer than that of a scenario's group.
+  const nodes = expandNodes(groups.map(({ name = 'node', ...group }) => ({ ...check(group, nodeGroup, () => '--nodes'), name })));
+  const { objects, fresh, hasPlacements } = loadChecked([...listed, ...given.filter((each) => !isNode(each))], nodes);
+  const platform = platformOf(listed.map(({ original, object }) => (original ?? object) as Node));
+  const files = { images: [], platform, ...!hasPlacements && { nodes: nodes.map(withPlatformLabels) } };
+  const timings = ofKind<Node & { data?: Record<string, string> }>(objects, 'ConfigMap').find(({ metadata }) => metadata.name === 'shoal-timings');
+  const notes = [hasPlacements ? 'Budgets, Services and webhooks that the files lack are assumed not to exist.' : placedAnew];
+  return subjectOf({ objects, members: null, timings: timings?.data ?? {} }, { seed: 1, scheduler, baseDir: '.', timingsChoice, files }, fresh, notes);
 }
 
-function unjudged(inventory: Inventory): string[] {
-  const owners = ofKind<Pod>(inventory, 'Pod').filter(isActive).flatMap((pod) => {
-    const owner = controllerOf(pod) ?? { ...pod, name: pod.metadata.name };
-    return runsToCompletion(pod) || !isWorkload(owner) ? `${owner.kind} ${owner.name}` : [];
-  });
-  return listing('These take up room, but are neither replaced nor judged', [...new Set(owners)]);
+function loadChecked(manifests: readonly Manifest[], nodes: readonly ScenarioNode[]): ReturnType<typeof loadManifests> {
+  for (const manifest of manifests) checkSize(nodes, manifest);
+  return loadManifests(manifests, new Set(nodes.map(({ name }) => name)));
 }
 
-const listing = (statement: string, names: readonly string[]): string[] =>
-  names.length === 0 ? [] : [`${statement}: ${names.join(', ')}.`];
+const withPlatformLabels = (node: ScenarioNode): ScenarioNode =>
+  ({ ...node, labels: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64', ...node.labels } });
+
+async function subjectOf(inventory: Inventory, settings: Settings, fresh: ReadonlySet<string>, notes: readonly string[]): Promise<Subject> {
+  const taken = takeSnapshot(inventory, settings);
+  // An autoscaler adds these replicas as soon as it looks.
+  const scaled = new Map(taken.objects.workloads.map((workload) => [applicationId(workload), workload.spec.replicas ?? 1]));
+  const raised = taken.applications.filter(({ id, ready, replicas }) => ready > 0 && replicas > (scaled.get(id) ?? Infinity));
+  const { snapshot, assumptions } = await completed(taken, new Set([...fresh, ...raised.map(({ id }) => id)]));
+  return {
+    snapshot,
+    assumptions: [...notes, ...assumptionsOf(snapshot, inventory, settings, fresh), ...assumptions],
+    unknowns: unknownsOf(snapshot, inventory, fresh),
+  };
+}
+
+/** Places the pods that the snapshot lacks, by its scheduling policy. */
+export async function completed(snapshot: Snapshot, fresh: ReadonlySet<string>): Promise<Populated> {
+  const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
+  try {
+    return populate(snapshot, policy, fresh);
+  } finally {
+    close();
+  }
+}

@@ -7,6 +7,9 @@ import { classNameOf } from '../../cluster/objects/storage.ts';
 import type { Container, KubeObject, Pod, PodSpec } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Workload } from '../runner/applications.ts';
+import { ownersAmong } from './copy/owners.ts';
+import { ofKind } from './copy/types.ts';
+import type { Snapshot } from './snapshot.ts';
 
 export type StandIn = ObjectInput & Readonly<Record<string, unknown>>;
 
@@ -17,6 +20,25 @@ const placementFields = [
   'affinity', 'hostNetwork', 'nodeName', 'nodeSelector', 'priorityClassName', 'schedulingGates',
   'terminationGracePeriodSeconds', 'tolerations', 'topologySpreadConstraints',
 ];
+
+/** In the order in which they are restored. Workloads adopt the pods; limits apply only to later pods. */
+export function standInsOf({ objects, applications }: Snapshot): Record<'foundation' | 'pods' | 'workloads' | 'limits', StandIn[]> {
+  const ownerOf = ownersAmong(objects.workloads), all = <T extends KubeObject>(kind: string): T[] => ofKind<T>(objects.foundation, kind);
+  const startups = new Map(applications.map(({ id, startup }) => [id, startup.seconds]));
+  return {
+    foundation: [
+      ...all('Namespace').map(standIn),
+      // Every cluster has these classes already.
+      ...all('PriorityClass').filter(({ metadata }) => !metadata.name.startsWith('system-')).map(standIn),
+      ...all('StorageClass').filter(({ metadata }) => metadata.name !== 'local').map(standIn),
+      ...all<PersistentVolume>('PersistentVolume').filter(({ status }) => status?.phase !== 'Released').map(volumeStandIn),
+      ...all<PersistentVolumeClaim>('PersistentVolumeClaim').map(claimStandIn),
+    ],
+    pods: objects.pods.map((pod) => podStandIn(pod, ['job', 'operator'].includes(ownerOf(pod).controller))),
+    workloads: objects.workloads.map((workload) => workloadStandIn(workload, startups.get(ownerOf(workload).id) ?? 0)),
+    limits: objects.limits.map(standIn),
+  };
+}
 
 function only<T>(record: Record<string, T> | object | undefined, keep: (key: string) => boolean): Record<string, T> {
   return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => keep(key)));

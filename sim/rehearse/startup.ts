@@ -3,8 +3,6 @@
 import { conditionOf } from '../../cluster/objects/conditions.ts';
 import { parseTime } from '../../cluster/objects/time.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
-import { applicationId, applicationOf, isAvailable } from '../runner/applications.ts';
-import type { Cluster } from '../runner/cluster.ts';
 import type { Startup } from './report.ts';
 
 /** For applications whose pods don't tell. */
@@ -26,29 +24,4 @@ function startupSeconds({ status }: Pod): number {
   // Both times come from the node's clock.
   const ms = (parseTime(ready.lastTransitionTime) ?? NaN) - (parseTime(status?.startTime) ?? NaN);
   return Math.max(0, Math.round(ms / 1000));
-}
-
-/** Fills the returned map as a simulated cluster starts: the time of each application's slowest pod. */
-export function recordStartups(cluster: Cluster): ReadonlyMap<string, Startup> {
-  const startups = new Map<string, Startup>();
-  /** By uid; null once the pod is counted. */
-  const placedMs = new Map<string, number | null>();
-
-  function look(pod: Pod): void {
-    const { uid } = pod.metadata;
-    if (pod.spec.nodeName !== undefined && !placedMs.has(uid)) placedMs.set(uid, cluster.nowMs());
-    const sinceMs = placedMs.get(uid) ?? null;
-    const workload = applicationOf(cluster.state(), pod);
-    if (sinceMs === null || workload === null || !isAvailable(cluster, pod)) return;
-    placedMs.set(uid, null);
-    const id = applicationId(workload);
-    const seconds = Math.max(startups.get(id)?.seconds ?? 0, Math.round((cluster.nowMs() - sinceMs) / 1000));
-    startups.set(id, { seconds, source: 'assumed' });
-  }
-
-  cluster.events.on('containers', look);
-  cluster.events.on('commit', (changes) => {
-    for (const { object } of changes) if (object.kind === 'Pod') look(object as Pod);
-  });
-  return startups;
 }

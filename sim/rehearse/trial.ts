@@ -1,24 +1,16 @@
-// One trial: restores the snapshot, injects one permanent failure, and watches until nothing more happens.
+// The failures of a cluster, and the trial of one: it is permanent, and is followed until nothing more happens.
 
-import { controllerOf, resources } from '../../cluster/objects/objects.ts';
-import { isActive } from '../../cluster/objects/pod-state.ts';
-import { get, list, podsOnNode } from '../../cluster/state/query.ts';
-import { timingsOf } from '../../cluster/state/timings.ts';
-import { nullIfMissing } from '../../sdk/client.ts';
-import { applicationId, countReplicas, isAvailable, listApplications, podsOf } from '../runner/applications.ts';
-import type { Cluster } from '../runner/cluster.ts';
-import { podsToDrain } from '../runner/drain.ts';
-import { createInjector } from '../runner/inject.ts';
-import { startMeasuring } from '../runner/measure.ts';
-import { toSeconds } from '../runner/result.ts';
-import { settle } from '../runner/setup.ts';
+import { loadPolicy } from '../policy/load.ts';
+import { BadInput } from '../artefact.ts';
 import { zoneOf, zonesOf } from '../scenario/nodes.ts';
-import { diagnose } from './diagnosis.ts';
+import { judge } from './model/judge.ts';
+import { createModel } from './model/model.ts';
+import type { Model } from './model/model.ts';
+import { Run } from './model/run.ts';
+import type { Order } from './model/run.ts';
+import { isWeakness, severity } from './report.ts';
 import type { Failure, Trial } from './report.ts';
-import { withRestored } from './restore.ts';
 import type { Snapshot } from './snapshot.ts';
-import { failoverWaitMs, fenceLeaseKey, leaseSecondsOf } from '../../cluster/objects/fencing.ts';
-import type { Pod } from '../../cluster/objects/types.ts';
 
 export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
   const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
@@ -37,72 +29,81 @@ export function failuresOf(snapshot: Snapshot, pairs: boolean): Failure[] {
   ];
 }
 
-export function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
-  return withRestored(snapshot, async (cluster) => {
-    if (failure.kind !== 'drain') await disownPods(cluster, failure.nodes);
-    const state = cluster.state();
-    const before = listApplications(state)
-      .map((workload) => ({ workload, pods: podsOf(state, workload).filter((pod) => isAvailable(cluster, pod)) }))
-      .filter(({ pods }) => pods.length > 0);
-    const isRecovered = (): boolean => before.every(({ workload, pods }) => {
-      const { ready, desired } = countReplicas(cluster, workload);
-      return ready >= Math.min(pods.length, desired);
-    });
-    const isDraining = (): boolean =>
-      failure.kind === 'drain' && failure.nodes.some((node) => podsToDrain(cluster, node).length > 0);
-
-    const startMs = cluster.nowMs();
-    const measured = startMeasuring(cluster);
-    createInjector(cluster)(failure.kind === 'drain' ? 'drain' : 'kill', failure.nodes);
-    await settle(cluster, {
-      isDone: () => cluster.leader() !== undefined && !isDraining() && isRecovered(),
-      pendingUntilMs: () => startMs + Math.max(evictionDelayMs(cluster, failure), fencingDelayMs(cluster, failure)),
-    });
-
-    const { applications, quorumOutages } = measured();
-    const results = new Map(applications.map((each) => [`${each.namespace}/${each.kind}/${each.name}`, each]));
-    const outcomes = before.flatMap(({ workload, pods }) => {
-      const id = applicationId(workload), result = results.get(id);
-      const outcome = result && diagnose({ cluster, failure, workload, pods }, result);
-      return outcome ? [[id, outcome] as const] : [];
-    });
-    return {
-      failure, quorumOutages,
-      durationSeconds: toSeconds(cluster.nowMs() - startMs),
-      quorumLost: cluster.leader() === undefined,
-      outcomes: Object.fromEntries(outcomes),
-    };
+/** Each choice is `node`, `zone` or `drain` for all of a kind, or `node=A,B`, `zone=A` or `drain=A,B` for one failure. */
+export function chosenFailures(snapshot: Snapshot, choices: readonly string[]): Failure[] {
+  const nodes = snapshot.nodes.filter(({ name }) => !snapshot.down.includes(name));
+  return choices.flatMap((choice): Failure[] => {
+    const [, kind, list] = /^(node|zone|drain)(?:[=/ ](.+))?$/.exec(choice) ?? [];
+    if (kind === undefined) throw new BadInput(`--failure: expected node=NAME, zone=NAME or drain=NAME, not "${choice}"`);
+    if (list === undefined) {
+      const all = failuresOf(snapshot, false).filter((failure) => failure.kind === kind);
+      if (all.length === 0) throw new BadInput('--failure zone: the nodes are not in several zones');
+      return all;
+    }
+    const names = [...new Set(list.split(','))], known = kind === 'zone' ? zonesOf(nodes) : nodes.map(({ name }) => name);
+    const unknown = names.find((name) => !known.includes(name));
+    if (unknown !== undefined) {
+      const advice = known.length === 0 ? '' : `, such as ${known.slice(0, 3).join(', ')}`;
+      throw new BadInput(`--failure: "${unknown}" is not a ${kind === 'zone' ? 'zone' : 'Ready node'} of this cluster${advice}`);
+    }
+    const subject = names.join(' and '), isOne = names.length === 1;
+    if (kind === 'drain') return [{ kind, title: `${subject} ${isOne ? 'is' : 'are'} drained`, nodes: names }];
+    if (kind === 'node') return [{ kind: isOne ? 'node' : 'pair', title: `${subject} ${isOne ? 'fails' : 'fail'}`, nodes: names }];
+    const members = nodes.filter((node) => names.includes(zoneOf(node) ?? '')).map(({ name }) => name);
+    return [{ kind: 'zone', title: isOne ? `zone ${subject} fails` : `zones ${subject} fail`, nodes: members }];
   });
 }
 
-/** Tolerations that a client wrote count as explicit, which would exempt restored pods from eviction rate limits. */
-async function disownPods({ client, state }: Cluster, nodes: readonly string[]): Promise<void> {
-  for (const pod of nodes.flatMap((node) => podsOnNode(state(), node))) {
-    await client.patch(pod, { metadata: { managedFields: [{}] } }).catch(nullIfMissing);
+export interface Bench {
+  run(failure: Failure): Trial;
+  /** Throws `BadInput` if the scheduling policy ever failed. */
+  close(): void;
+}
+
+/** Indexes the snapshot once, for any number of trials. */
+export async function openBench(snapshot: Snapshot): Promise<Bench> {
+  const { policy, close } = await loadPolicy(snapshot.scheduler, snapshot.baseDir);
+  const model = createModel(snapshot, policy);
+  return { run: (failure) => trialOf(model, failure), close };
+}
+
+export async function runTrial(snapshot: Snapshot, failure: Failure): Promise<Trial> {
+  const bench = await openBench(snapshot);
+  try {
+    return bench.run(failure);
+  } finally {
+    bench.close();
   }
 }
 
-/**
- * An upper bound on the time from the failure until the pods still on the dead nodes are evicted. Only a ReplicaSet
- * replaces a pod that its node can't confirm as stopped, so other evictions aren't worth waiting for.
- */
-function evictionDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
-  if (kind === 'drain' || cluster.leader() === undefined) return 0;
-  const state = cluster.state();
-  const { nodeGraceSeconds, tolerationSeconds, evictionIntervalSeconds } = timingsOf(state);
-  const longest = nodes.flatMap((node) => podsOnNode(state, node))
-    .filter((pod) => isActive(pod) && controllerOf(pod)?.kind === 'ReplicaSet')
-    .flatMap(({ spec }) => spec.tolerations ?? [])
-    .reduce((most, toleration) => Math.max(most, toleration.tolerationSeconds ?? 0), tolerationSeconds);
-  return (nodeGraceSeconds + longest + evictionIntervalSeconds * (nodes.length - 1)) * 1000;
+/** Where room is short, the order in which pods are placed decides who gets it. Each application gets its worse lot. */
+function trialOf(model: Model, failure: Failure): Trial {
+  const first = play(model, failure, 'largest');
+  if (!first.hadChoice) return first.trial;
+  const { trial: second } = play(model, failure, 'smallest'), outcomes = { ...first.trial.outcomes };
+  for (const id of new Set([...Object.keys(outcomes), ...Object.keys(second.outcomes)])) {
+    const one = outcomes[id], other = second.outcomes[id];
+    const [better, worse] = severity(other) > severity(one) ? [one, other] : [other, one];
+    if (worse === undefined) continue;
+    const isChance = isWeakness(worse) && !isWeakness(better);
+    outcomes[id] = isChance ? { ...worse, why: `${worse.why}; that depends on which pods the scheduler takes first` } : worse;
+  }
+  return { ...first.trial, outcomes, durationSeconds: Math.max(first.trial.durationSeconds, second.durationSeconds) };
 }
 
-/** The time until fenced pods have left the dead nodes. Without a quorum, those on all other nodes stop too. */
-function fencingDelayMs(cluster: Cluster, { kind, nodes }: Failure): number {
-  if (kind === 'drain') return 0;
-  const state = cluster.state();
-  const affected = cluster.leader() === undefined
-    ? list<Pod>(state, resources.pods) : nodes.flatMap((node) => podsOnNode(state, node));
-  return affected.filter(({ metadata }) => get(state, fenceLeaseKey(metadata.uid)) !== null)
-    .reduce((most, pod) => Math.max(most, failoverWaitMs(leaseSecondsOf(pod) ?? 0)), 0);
+/** Shown after the last change, so that a chart has room for the final state. */
+const tailSeconds = 10;
+
+function play(model: Model, failure: Failure, order: Order): { trial: Trial; hadChoice: boolean } {
+  const run = new Run(model, failure, order);
+  try {
+    run.play();
+    const outcomes = judge(run), { hasQuorum, electionSeconds } = run.outage;
+    const lastChange = Object.values(outcomes).reduce((last, { timeline }) => Math.max(last, timeline.at(-1)?.at ?? 0), 0);
+    const durationSeconds = lastChange + tailSeconds, without = hasQuorum ? electionSeconds : durationSeconds;
+    const quorumOutages = without === 0 ? [] : [{ from: 0, to: without }];
+    return { trial: { failure, quorumOutages, durationSeconds, quorumLost: !hasQuorum, outcomes }, hadChoice: run.hadChoice };
+  } finally {
+    model.placer.rollBack();
+  }
 }

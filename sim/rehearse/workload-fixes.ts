@@ -1,32 +1,41 @@
 // Proposes changes to workloads and budgets for the weaknesses that trials found.
 
+import { textAt } from '../../cluster/objects/fields.ts';
+import { controllerOf } from '../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../cluster/objects/selector.ts';
+import type { PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
 import type { Workload } from '../runner/applications.ts';
 import type { Budget } from '../runner/measure.ts';
 import { hostnameLabel, zoneLabel, zoneOf } from '../scenario/nodes.ts';
+import { ofKind } from './copy/types.ts';
+import type { Traits } from './copy/types.ts';
 import type { Fix } from './fix.ts';
 import type { Impact, RehearsedApplication } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** An application with the trials that it doesn't survive. */
-export interface Weakness extends RehearsedApplication {
+export interface Weakness extends RehearsedApplication, Partial<Traits> {
   readonly workload: Workload;
   readonly impacts: readonly Impact[];
 }
 
 export function workloadFixes(snapshot: Snapshot, weakness: Weakness): Fix[] {
-  return [...unpin(weakness), ...spread(snapshot, weakness), ...scaleUp(weakness), ...relaxBudgets(snapshot, weakness)];
+  if (!mayChange(weakness)) return [];
+  return [...unpin(weakness), ...spread(snapshot, weakness), ...scaleUp(snapshot, weakness), ...relaxBudgets(snapshot, weakness)];
 }
+
+/** A rollout or an eviction would erase what its pods keep locally, and an operator would undo a patch. */
+const mayChange = ({ localData = [], workload }: Weakness): boolean => localData.length === 0 && controllerOf(workload) === null;
 
 const patching = ({ id, workload }: Weakness, description: string, spec: object): Fix[] =>
   [{ description, helps: [id], patch: { target: workload, spec } }];
 
-/** Outages that more replicas could prevent. Replicas that share one local claim all stay on its node. */
-const outagesOf = ({ impacts, workload }: Weakness): Impact[] => impacts.filter(({ outcome }) =>
-  outcome.downSeconds !== 0 && (outcome.obstacle !== 'claim' || 'volumeClaimTemplates' in workload.spec));
+/** Outages that more or better spread replicas could prevent: those in which it lost pods of its own. */
+const outagesOf = ({ impacts, ready, needs }: Weakness): Impact[] => impacts.filter(({ outcome }) =>
+  outcome.obstacle !== 'claim' && outcome.timeline.some((sample) => sample.ready < Math.min(ready, needs?.replicas ?? 1)));
 
 export function unpin(weakness: Weakness): Fix[] {
-  if (!weakness.impacts.some(({ outcome }) => outcome.obstacle === 'pinned')) return [];
+  if (!mayChange(weakness) || !weakness.impacts.some(({ outcome }) => outcome.obstacle === 'pinned')) return [];
   const { nodeName, nodeSelector = {} } = weakness.workload.spec.template?.spec ?? {};
   const remove = (what: string, spec: object): Fix[] =>
     patching(weakness, `Remove ${what} from ${weakness.name}`, { template: { spec } });
@@ -37,22 +46,35 @@ export function unpin(weakness: Weakness): Fix[] {
   ];
 }
 
-function scaleUp(weakness: Weakness): Fix[] {
-  const outages = outagesOf(weakness);
-  const replicas = outages.some(({ trial }) => trial.failure.kind === 'pair') ? 3 : 2;
-  if (outages.length === 0 || weakness.replicas >= replicas) return [];
-  const caveat = weakness.workload.kind === 'StatefulSet' ? ' (it must replicate its own data)' : '';
-  return patching(weakness, `Run ${replicas} replicas of ${weakness.name}${caveat}`, { replicas });
+function scaleUp(snapshot: Snapshot, weakness: Weakness): Fix[] {
+  const { id, name, workload, autoscaler, needs } = weakness, outages = outagesOf(weakness);
+  const replicas = (needs?.replicas ?? 1) + (outages.some(({ trial }) => trial.failure.kind === 'pair') ? 2 : 1);
+  if (outages.length === 0 || weakness.replicas >= replicas || !mayRunTwice(snapshot, weakness)) return [];
+  if (autoscaler === undefined) return patching(weakness, `Run ${replicas} replicas of ${name}`, { replicas });
+  if (autoscaler.kind !== 'HorizontalPodAutoscaler') return [];
+  const target = { apiVersion: 'autoscaling/v2', kind: autoscaler.kind, metadata: { namespace: workload.metadata.namespace, name: autoscaler.name } };
+  const spec = { minReplicas: replicas, ...autoscaler.max < replicas && { maxReplicas: replicas } };
+  return [{ description: `Let the autoscaler keep at least ${replicas} replicas of ${name}`, helps: [id], patch: { target, spec } }];
+}
+
+/** A second database would start empty behind the same Service, and a second writer could corrupt a volume. */
+function mayRunTwice({ objects }: Snapshot, { workload, isStateful }: Weakness): boolean {
+  const claims = ofKind<PersistentVolumeClaim>(objects.foundation, 'PersistentVolumeClaim')
+    .filter(({ metadata }) => metadata.namespace === workload.metadata.namespace);
+  const isShared = (name: string): boolean =>
+    claims.some(({ metadata, spec }) => metadata.name === name && spec.accessModes?.some((mode) => mode.endsWith('Many')));
+  return !isStateful && workload.kind !== 'StatefulSet' && textAt(workload, 'spec.strategy.type') !== 'Recreate'
+    && (workload.spec.template?.spec.volumes ?? []).every(({ persistentVolumeClaim: claim }) => claim === undefined || isShared(claim.claimName));
 }
 
 /** A single replica is only scaled up at first, because the scheduler usually spreads new ones by itself. */
-function spread({ nodes }: Snapshot, weakness: Weakness): Fix[] {
+function spread(snapshot: Snapshot, weakness: Weakness): Fix[] {
   const { kind, spec: { selector, template } } = weakness.workload;
   const outages = outagesOf(weakness);
-  if (outages.length === 0 || scaleUp(weakness).length > 0 || unpin(weakness).length > 0) return [];
+  if (outages.length === 0 || weakness.replicas < 2 || scaleUp(snapshot, weakness).length > 0 || unpin(weakness).length > 0) return [];
   const hasZoneSpread = template?.spec.topologySpreadConstraints
     ?.some(({ topologyKey, whenUnsatisfiable }) => topologyKey === zoneLabel && whenUnsatisfiable === 'DoNotSchedule');
-  const byZone = !hasZoneSpread && nodes.every(zoneOf) && outages.some(({ trial }) => trial.failure.kind === 'zone');
+  const byZone = !hasZoneSpread && snapshot.nodes.every(zoneOf) && outages.some(({ trial }) => trial.failure.kind === 'zone');
   const constraint = {
     topologyKey: byZone ? zoneLabel : hostnameLabel,
     maxSkew: 1,
@@ -68,8 +90,10 @@ function spread({ nodes }: Snapshot, weakness: Weakness): Fix[] {
 }
 
 function relaxBudgets({ objects }: Snapshot, weakness: Weakness): Fix[] {
-  const { id, name, workload, impacts } = weakness;
-  if (!impacts.some(({ outcome }) => outcome.obstacle === 'budget') || weakness.replicas < 2) return [];
+  const { id, name, workload, impacts, isStateful } = weakness;
+  // One of two members is no majority.
+  const spareFrom = isStateful ? 3 : 2;
+  if (!impacts.some(({ outcome }) => outcome.obstacle === 'budget') || weakness.replicas < spareFrom) return [];
   const budgets = objects.limits.filter(({ kind }) => kind === 'PodDisruptionBudget') as unknown as Budget[];
   return budgets
     .filter(({ metadata, spec }) => metadata.namespace === workload.metadata.namespace

@@ -90,7 +90,7 @@ function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
   return resource?.namespaced === false ? { ...object, metadata: { ...object.metadata, namespace: undefined } } : object;
 }
 
-function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {
+export function fieldAtFault({ reason, details, message }: ApiError, object: unknown): YamlPath {
   if (reason === 'NoKindMatch') return ['kind'];
   const named = /unknown field "([^"]+)"|struct field \w*\.(\S+)| \.(\S+): /.exec(message)?.slice(1).find(Boolean);
   const cause = details?.causes?.[0]?.field;

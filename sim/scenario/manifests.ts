@@ -8,7 +8,12 @@ import { BadInput } from '../artefact.ts';
 import { check, locator, readDocuments } from './file.ts';
 import type { Locate } from './file.ts';
 
-export interface Manifest { readonly object: ObjectInput; readonly locate: Locate }
+export interface Manifest {
+  readonly object: ObjectInput;
+  /** As it was written, with the identity and owners that it had in another cluster. */
+  readonly original?: ObjectInput;
+  readonly locate: Locate;
+}
 
 export const manifestList = z.array(z.union(
   [z.string().min(1), z.looseObject({ apiVersion: z.string(), kind: z.string() })],
@@ -52,5 +57,5 @@ function unpack(value: unknown, locate: Locate): Manifest[] {
   const object = check(value, envelope, locate) as ObjectInput;
   // The output of `kubectl get -o yaml` carries the identity that the object had in another cluster.
   const { uid, resourceVersion, managedFields, ownerReferences, ...metadata } = object.metadata;
-  return [{ object: { ...object, metadata }, locate }];
+  return [{ object: { ...object, metadata }, original: object, locate }];
 }

@@ -1,21 +1,22 @@
-// Explains what a failure did to an application, from the state in which the trial ended.
+// Explains what a failure did to an application on simulated peers. Trials now run on sim/rehearse/model/.
 
-import { conditionOf } from '../../cluster/objects/conditions.ts';
-import { matchesNodeAffinity, matchesNodeSelector } from '../../cluster/objects/node-affinity.ts';
-import type { SelectableNode } from '../../cluster/objects/node-affinity.ts';
-import { isActive } from '../../cluster/objects/pod-state.ts';
-import { requestOf } from '../../cluster/objects/requests.ts';
-import { claimKey, claimNamesOf, volumeKey } from '../../cluster/objects/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../cluster/objects/storage.ts';
-import type { Pod } from '../../cluster/objects/types.ts';
-import { get } from '../../cluster/state/query.ts';
-import { missingReason, podsOf } from '../runner/applications.ts';
-import type { Workload } from '../runner/applications.ts';
-import type { Cluster } from '../runner/cluster.ts';
-import { budgetsOf } from '../runner/measure.ts';
-import type { ApplicationResult } from '../runner/result.ts';
-import type { Failure, Obstacle, Outcome } from './report.ts';
-import { fenceAnnotation, fenceLeaseKey } from '../../cluster/objects/fencing.ts';
+import { conditionOf } from '../../../../../cluster/objects/conditions.ts';
+import { matchesNodeAffinity, matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
+import type { SelectableNode } from '../../../../../cluster/objects/node-affinity.ts';
+import { isActive } from '../../../../../cluster/objects/pod-state.ts';
+import { requestOf } from '../../../../../cluster/objects/requests.ts';
+import { claimKey, claimNamesOf, volumeKey } from '../../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../../../cluster/objects/types.ts';
+import { get } from '../../../../../cluster/state/query.ts';
+import { missingReason, podsOf } from '../../../../../sim/runner/applications.ts';
+import type { Workload } from '../../../../../sim/runner/applications.ts';
+import type { Cluster } from '../../../../../sim/runner/cluster.ts';
+import { budgetsOf } from '../../../../../sim/runner/measure.ts';
+import type { ApplicationResult } from '../../../../../sim/runner/result.ts';
+import { memoryText } from '../../../../../sim/rehearse/model/obstacles.ts';
+import type { Failure, Obstacle, Outcome } from '../../../../../sim/rehearse/report.ts';
+import { fenceAnnotation, fenceLeaseKey } from '../../../../../cluster/objects/fencing.ts';
 
 interface Case {
   readonly cluster: Cluster;
@@ -104,8 +105,7 @@ function pinned(subject: Case): Finding {
   return ['pinned', 'no other node matches its node selector or affinity'];
 }
 
-export const memoryText = (bytes: number): string =>
-  bytes >= 2 ** 30 ? `${Number((bytes / 2 ** 30).toFixed(1))} GiB` : `${Math.round(bytes / 2 ** 20)} MiB`;
+export { memoryText };
 
 function noRoom({ cluster, workload }: Case): Finding {
   const pending = podsOf(cluster.state(), workload).filter((pod) => isActive(pod) && pod.spec.nodeName === undefined);

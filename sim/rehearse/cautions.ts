@@ -1,0 +1,27 @@
+// What to know before acting on a rehearsal: advice that can't be given as a patch, or that no trial shows.
+
+import { localDataAnnotation } from './copy/local-data.ts';
+import { impactsOn, isWeakness } from './report.ts';
+import type { Findings } from './report.ts';
+import type { Snapshot } from './snapshot.ts';
+
+export function cautionsOf({ traits }: Snapshot, { applications, trials }: Findings): string[] {
+  return applications.flatMap(({ id, name, replicas, autoscaler }) => {
+    const { localData = [], isStateful = false } = traits[id] ?? {};
+    const data = localData.find(({ isCertain }) => isCertain) ?? localData[0];
+    const weaknesses = impactsOn(id, trials).filter(({ outcome }) => isWeakness(outcome) && outcome.obstacle !== 'dependency');
+    const cautions: string[] = [];
+    if (data?.isCertain) {
+      cautions.push(`${name} keeps its data in ${data.place}. ${data.staysOnNode ? 'A move to another node leaves it behind' : 'Any restart of its pod erases it'}:`
+        + ' back it up first, then put it on a PersistentVolumeClaim.');
+    } else if (data !== undefined && weaknesses.length > 0) {
+      cautions.push(`${name} gets no fix, because it may keep data in ${data.place}. If not, annotate it with ${localDataAnnotation}: disposable.`);
+    } else if (isStateful && replicas === 1 && weaknesses.length > 0) {
+      cautions.push(`${name} holds data. A second replica helps only if the program itself replicates to it.`);
+    }
+    if (autoscaler !== undefined && autoscaler.min < replicas) {
+      cautions.push(`${name} is rehearsed with ${replicas} replicas, but its autoscaler may go down to ${autoscaler.min}.`);
+    }
+    return cautions;
+  });
+}

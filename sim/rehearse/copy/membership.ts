@@ -1,0 +1,57 @@
+// What kind of cluster the nodes form, and which of them its control plane needs.
+
+import { byCrowding, domainLabels } from '../../../cluster/log/domains.ts';
+import { votersFor } from '../../../cluster/log/voters.ts';
+import { isOutageKey } from '../../../cluster/objects/outages.ts';
+import { peerId } from '../../../cluster/ids.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import type { LogMember } from '../../../cluster/protocol/log.ts';
+import { peerIdAnnotation, taintUnschedulable } from '../../../actors/leader/node/lifecycle.ts';
+import type { Platform } from '../../../sdk/rehearsal.ts';
+import { capacityOf, zoneLabel } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { isStaticPod } from './owners.ts';
+
+const roleLabel = 'node-role.kubernetes.io/';
+
+/** Undefined for nodes that someone wrote by hand. */
+export function platformOf(nodes: readonly Node[]): Platform | undefined {
+  if (nodes.some(({ metadata }) => metadata.annotations?.[peerIdAnnotation] !== undefined)) return 'shoal';
+  const isFromCluster = ({ metadata, spec = {}, status }: Node): boolean =>
+    Boolean(metadata.uid) || 'providerID' in spec || status?.nodeInfo !== undefined;
+  return nodes.some(isFromCluster) ? 'kubernetes' : undefined;
+}
+
+export function describeNode({ metadata: { name, labels = {} }, spec, status }: Node): ScenarioNode {
+  const oldZone = labels['failure-domain.beta.kubernetes.io/zone'];
+  return {
+    name, group: name,
+    labels: { ...oldZone === undefined ? {} : { [zoneLabel]: oldZone }, ...labels },
+    capacity: capacityOf(status?.allocatable ?? status?.capacity ?? {}),
+    taints: (spec?.taints ?? []).filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable)
+      .map(({ timeAdded, ...taint }) => taint),
+    unschedulable: spec?.unschedulable ?? false,
+  };
+}
+
+/** The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. */
+export function spreadVoters(nodes: readonly ScenarioNode[]): string[] {
+  const domains = new Map(nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]));
+  let candidates = nodes.map(({ name }) => ({ id: peerId(name) }) as LogMember);
+  const voters: LogMember[] = [];
+  while (voters.length < votersFor(nodes.length) && candidates.length > 0) {
+    const [next] = byCrowding(candidates, voters, domains) as [LogMember];
+    voters.push(next);
+    candidates = candidates.filter((candidate) => candidate !== next);
+  }
+  return voters.map(({ id }) => id);
+}
+
+/** The nodes of a Kubernetes cluster that run etcd, or else its control plane. None if that is hosted elsewhere. */
+export function controlPlaneOf(nodes: readonly ScenarioNode[], pods: readonly Pod[]): string[] {
+  const withRole = (...roles: string[]): string[] =>
+    nodes.filter(({ labels }) => roles.some((role) => `${roleLabel}${role}` in labels)).map(({ name }) => name);
+  const etcd = pods.filter((pod) => isStaticPod(pod) && pod.metadata.labels?.['component'] === 'etcd')
+    .flatMap(({ spec }) => spec.nodeName ?? []);
+  return [etcd, withRole('etcd'), withRole('control-plane', 'master', 'controlplane')].find(({ length }) => length > 0) ?? [];
+}

@@ -1,0 +1,50 @@
+// Groups pods into applications by their owners. Owners are found by name, because a dump may lack some of them.
+
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { applicationId } from '../../runner/applications.ts';
+import type { Workload } from '../../runner/applications.ts';
+import type { Controller } from './types.ts';
+
+export const workloadKinds = ['ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet', 'ReplicationController'];
+
+export interface Owner {
+  readonly id: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly controller: Controller;
+  /** Undefined for Jobs, operators and bare pods, and if the input lacks it. */
+  readonly workload: Workload | undefined;
+}
+
+/** By group and kind. Other projects have kinds of the same names, with other rules. */
+const controllers = new Map<string, Controller>([
+  ['apps/Deployment', 'replicas'], ['apps/ReplicaSet', 'replicas'], ['v1/ReplicationController', 'replicas'],
+  ['apps/StatefulSet', 'ordinals'], ['apps/DaemonSet', 'daemon'], ['batch/Job', 'job'],
+]);
+
+/** The kubelet runs it from a file: it belongs to its node, and no drain evicts it. */
+export const isStaticPod = (pod: Pod): boolean => controllerOf(pod)?.kind === 'Node';
+
+/** Returns a function that finds the application of a pod or workload. */
+export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject) => Owner {
+  const byId = new Map(workloads.map((workload) => [applicationId(workload), workload]));
+
+  function ownerNamed(namespace: string, { apiVersion, kind }: Omit<KubeObject, 'metadata'>, name: string): Owner {
+    const id = `${namespace}/${kind}/${name}`;
+    const controller = controllers.get(`${apiVersion.split('/')[0]}/${kind}`) ?? (kind === 'Pod' ? 'none' : 'operator');
+    return { id, namespace, name, controller, workload: controller === 'operator' ? undefined : byId.get(id) };
+  }
+
+  return function ownerOf(object): Owner {
+    const { namespace = '', name, labels } = object.metadata, reference = controllerOf(object);
+    const isPart = object.kind === 'Pod' || (object.kind === 'ReplicaSet' && reference?.kind === 'Deployment');
+    if (reference === null || !isPart) return ownerNamed(namespace, object, name);
+    const owner = ownerNamed(namespace, reference, reference.name);
+    if (reference.kind !== 'ReplicaSet') return owner;
+    if (owner.workload !== undefined) return ownerOf(owner.workload);
+    const suffix = `-${labels?.['pod-template-hash']}`;
+    if (!reference.name.endsWith(suffix)) return owner;
+    return ownerNamed(namespace, { apiVersion: 'apps/v1', kind: 'Deployment' }, reference.name.slice(0, -suffix.length));
+  };
+}

@@ -1,0 +1,69 @@
+// The copy of a cluster that every trial starts from. It is plain data, so that it can be sent to a worker.
+
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { Timings } from '../../../cluster/state/timings.ts';
+import type { Platform, RehearsedApplication } from '../../../sdk/rehearsal.ts';
+import type { Workload } from '../../runner/applications.ts';
+import type { ClusterSpec } from '../../scenario/load.ts';
+
+export interface Snapshot extends ClusterSpec {
+  readonly platform: Platform;
+  readonly timings: Timings;
+  /** Whether `timings` also replaces the tolerations that pods got by default. */
+  readonly overridesTolerations: boolean;
+  readonly leader: string | undefined;
+  /** Nodes that have failed already. */
+  readonly down: readonly string[];
+  /** The container runtime of each node of a Shoal cluster, as its Node reports it. */
+  readonly runtimes: Readonly<Record<string, string>>;
+  /** The kinds of which every object is known, so that a missing one really doesn't exist. */
+  readonly complete: readonly string[];
+  /** Of each replicated volume that the cluster told about: the nodes with a good copy, and how many writes need. */
+  readonly copies: Readonly<Record<string, { readonly nodes: readonly string[]; readonly required: number }>>;
+  readonly applications: readonly RehearsedApplication[];
+  /** By application id. */
+  readonly traits: Readonly<Record<string, Traits>>;
+  readonly objects: {
+    /** Namespaces, classes and storage. */
+    readonly foundation: readonly KubeObject[];
+    readonly pods: readonly Pod[];
+    readonly workloads: readonly Workload[];
+    /** Limit ranges, quotas and disruption budgets. */
+    readonly limits: readonly KubeObject[];
+    /** Services and webhook configurations. */
+    readonly routing: readonly KubeObject[];
+  };
+}
+
+/** What replaces a lost pod. */
+export type Controller = 'replicas' | 'ordinals' | 'daemon' | 'job' | 'operator' | 'none';
+
+export interface Traits {
+  readonly controller: Controller;
+  readonly localData: readonly LocalData[];
+  /** Whether it runs a database or has a volume of its own, so that a second replica would not be the same. */
+  readonly isStateful: boolean;
+  /** Why it can't be told what becomes of a pod that it loses. */
+  readonly doubts: readonly string[];
+}
+
+/** Files that don't follow a pod to its replacement. */
+export interface LocalData {
+  /** `the emptyDir db-data`. */
+  readonly place: string;
+  /** False if they may just as well be scratch files. */
+  readonly isCertain: boolean;
+  /** They stay on the node, where a later pod finds them. */
+  readonly staysOnNode: boolean;
+}
+
+export const ofKind = <T extends KubeObject>(objects: readonly KubeObject[], ...kinds: string[]): T[] =>
+  objects.filter(({ kind }) => kinds.includes(kind)) as T[];
+
+/** `namespace/name`. */
+export const pathOf = ({ metadata }: KubeObject): string => `${metadata.namespace}/${metadata.name}`;
+
+export const namespaceOf = (idOrPath: string): string => idOrPath.slice(0, idOrPath.indexOf('/'));
+
+/** `web` in the default namespace, otherwise `shop/web`. */
+export const shortPath = (path: string): string => path.replace(/^default\//, '');

@@ -1,0 +1,44 @@
+// Whether a failure leaves a replicated volume enough copies to take writes.
+
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
+import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import { isReplicatedVolume, redundancyOf } from '../../../cluster/objects/replicated-class.ts';
+import { volumeSize } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Failure } from '../../../sdk/rehearsal.ts';
+import { zonesOf } from '../../scenario/nodes.ts';
+import type { Snapshot } from '../copy/types.ts';
+import type { Model } from './model.ts';
+import { volumesOf } from './volumes.ts';
+
+export interface Stall {
+  /** When a rebuilt copy lets writes go on, in seconds since the failure. Null: never. */
+  readonly until: number | null;
+  readonly reason: string;
+}
+
+/** The longest that one of the pod's volumes stalls. Null if none does. A drained node keeps serving its copies. */
+export function stallOf({ snapshot, placer }: Model, pod: Pod, failure: Failure): Stall | null {
+  if (failure.kind === 'drain' || snapshot.platform !== 'shoal') return null;
+  const alive = snapshot.nodes.length - snapshot.down.length - failure.nodes.length;
+  const stalls = volumesOf(pod, placer.view.storage).filter(({ volume }) => isReplicatedVolume(volume)).flatMap(({ claim, volume }) => {
+    const { left, required } = copiesAfter(snapshot, volume, failure);
+    if (left >= required) return [];
+    const seconds = replicatedLimits.rebuildAfterMs / 1000 + (quantityValue(volumeSize(volume)) ?? 0) / replicatedLimits.rebuildBytesPerSecond;
+    const reason = `its claim ${claim.metadata.name} is left with ${left} of the ${required} copies that writes need`;
+    return { until: left === 0 || alive < required ? null : seconds, reason };
+  });
+  return stalls.sort((a, b) => (b.until ?? Number.MAX_VALUE) - (a.until ?? Number.MAX_VALUE))[0] ?? null;
+}
+
+/** Where the copies' nodes aren't known, the failure takes as many as their spread over zones allows. */
+function copiesAfter({ nodes, down, copies: known }: Snapshot, volume: PersistentVolume, failure: Failure): { left: number; required: number } {
+  const own = known[volume.metadata.name];
+  if (own !== undefined) return { left: own.nodes.filter((node) => !failure.nodes.includes(node)).length, required: own.required };
+  const redundancy = redundancyOf(volume);
+  if (typeof redundancy === 'string') return { left: 0, required: 1 };
+  const copies = Math.min(redundancy.copies, nodes.length), failed = nodes.filter(({ name }) => failure.nodes.includes(name));
+  const inZones = failure.kind === 'zone' ? Math.ceil(copies / zonesOf(nodes).length) * zonesOf(failed).length : Infinity;
+  return { left: Math.max(0, copies - down.length - Math.min(failed.length, inZones)), required: Math.min(redundancy.minCopies, copies) };
+}

@@ -1,0 +1,149 @@
+// Rehearses generated clusters, then causes each one's failure on a real Kubernetes with fake nodes, and compares.
+// The real outcome is judged here, from pods alone. Exits with 1 on a false "survives", on false alarms in over 5 % of
+// the cases, or with `times` on an outage time that is off by over 10 %. Use a throwaway cluster without nodes.
+//
+//     npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]
+//
+// GRACE and TOLERATION are the cluster's --node-monitor-grace-period and default toleration, in seconds.
+
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect as connectLibrary } from '../../../runtime/client/connect.ts';
+import { readInventory } from '../../../sdk/inventory.ts';
+import { rehearse } from '../../../sim/index.ts';
+import { connect } from '../client.ts';
+import { generateCase, timedCases } from './cases.ts';
+import { patch, startKubelets } from './kubelets.ts';
+
+const [kubeconfig, amount = '40', firstSeed = '1'] = process.argv.slice(2);
+if (kubeconfig === undefined || !/^(times|\d+)$/.test(amount) || !/^\d+$/.test(firstSeed)) {
+  console.error('usage: npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]');
+  process.exit(2);
+}
+const grace = Number(process.env.GRACE ?? 50), toleration = Number(process.env.TOLERATION ?? 300), isTimed = amount === 'times';
+/** Kubernetes taints a zone's nodes 10 s apart, and a drain retries every 5 s. */
+const watchMs = 1000 * (grace + toleration + 55);
+const casesAtOnce = 14;
+
+const client = await connect(kubeconfig), library = connectLibrary({ kubeconfig });
+/** By namespace, from the failure on. */
+const watched = new Map();
+const kubelets = startKubelets(client, grace * 200, (namespace) => watched.get(namespace)?.());
+
+async function until(what, isDone) {
+  const deadlineMs = Date.now() + 180_000;
+  while (!await isDone()) {
+    if (Date.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
+    await sleep(500);
+  }
+}
+
+async function build({ name, objects, nodes, apps, late }) {
+  for (const object of objects) {
+    if (object.kind === 'Pod') await until('pods can be created', () => library.get({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { namespace: name, name: 'default' } }));
+    await library.create(object);
+    if (object.kind === 'Node') await kubelets.boot(object.metadata.name);
+    if (object.metadata.name !== nodes.at(-1).name) continue;
+    await until(`the nodes of ${name} have no taints`, async () =>
+      (await library.list(object, { labelSelector: `case=${name}` })).items.every(({ spec }) => spec.taints === undefined));
+  }
+  await until(`${name} runs`, () => apps.every((app) => kubelets.serving(name, app.name) === app.replicas));
+  for (const object of late) await library.create(object);
+}
+
+/** No webhook runs on a fake node, so calls are let through for as long as one of its pods would have answered. */
+function webhookSwitch({ name, webhookApp }) {
+  let current = 'Fail';
+  return async () => {
+    const failurePolicy = webhookApp === undefined || kubelets.serving(name, webhookApp) === 0 ? 'Fail' : 'Ignore';
+    if (failurePolicy === current) return;
+    current = failurePolicy;
+    await patch(client, `/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${name}`, { webhooks: [{ name: 'policy.example.com', failurePolicy }] });
+  };
+}
+
+async function fail(subject) {
+  const { name, apps, failure } = subject, switchWebhook = webhookSwitch(subject);
+  const seen = apps.map((app) => ({ ...app, least: app.replicas, ready: app.replicas, downMs: 0 }));
+  let lastMs = Date.now(), isDrained = failure.kind !== 'drain';
+  function look() {
+    for (const app of seen) {
+      if (app.ready === 0) app.downMs += Date.now() - lastMs;
+      app.ready = kubelets.serving(name, app.name);
+      app.least = Math.min(app.least, app.ready);
+    }
+    lastMs = Date.now();
+    void switchWebhook();
+  }
+  watched.set(name, look);
+  if (isDrained) {
+    for (const node of failure.nodes) kubelets.kill(node);
+  } else {
+    const flags = ['--ignore-daemonsets', '--force', `--timeout=${watchMs - 5000}ms`];
+    execFile('kubectl', ['--kubeconfig', kubeconfig, 'drain', failure.nodes[0], ...flags], (error) => { isDrained = error === null; });
+  }
+  look();
+  await sleep(watchMs);
+  look();
+  watched.delete(name);
+  const lacksRoom = (app) => kubelets.podsOf(name, app.name).some(({ status }) => status.conditions?.some(({ message }) => message?.includes('Insufficient')));
+  const harms = seen.flatMap((app) => [
+    ...app.least < app.needs ? [`${app.name} fell to ${app.least}`] : [],
+    ...app.ready < app.needsAtEnd ? [`${app.name} stays at ${app.ready}`] : [],
+    ...lacksRoom(app) ? [`${app.name} has no room`] : [],
+  ]);
+  return { seen, harms: isDrained ? harms : [...harms, 'the drain is blocked'] };
+}
+
+async function remove({ name, objects, late, nodes }) {
+  for (const node of nodes) kubelets.kill(node.name);
+  for (const object of [...late, ...objects.filter(({ metadata }) => metadata.namespace === undefined)]) await library.delete(object);
+  await client.send('DELETE', `/api/v1/namespaces/${name}/pods?gracePeriodSeconds=0`);
+}
+
+const totals = { cases: 0, harmful: 0, falseSurvives: 0, falseAlarms: 0, wrongCounts: 0, wrongTimes: 0 };
+
+function compare({ name, failure, apps }, { survives, applications, trials: [{ outcomes }] }, { seen, harms }) {
+  const outcomeOf = (app) => outcomes[applications.find(({ id }) => id.endsWith(`/${app.name}`)).id];
+  const notes = seen.flatMap((app) => {
+    const predicted = outcomeOf(app)?.timeline.at(-1).ready ?? app.replicas;
+    return predicted === app.ready ? [] : `${app.name} ends with ${app.ready} ready, not ${predicted}`;
+  });
+  totals.cases += 1;
+  totals.wrongCounts += notes.length;
+  if (harms.length > 0) totals.harmful += 1;
+  if (survives === harms.length > 0) {
+    totals[survives ? 'falseSurvives' : 'falseAlarms'] += 1;
+    notes.push(survives ? 'FALSE SURVIVES' : 'FALSE ALARM', JSON.stringify(outcomes));
+  }
+  if (isTimed) {
+    const predicted = outcomeOf(seen[0])?.downSeconds, observed = seen[0].downMs / 1000;
+    if (!(Math.abs(predicted - observed) <= observed / 10)) totals.wrongTimes += 1;
+    notes.push(`down for ${observed.toFixed(1)} s, predicted ${predicted} s`);
+  }
+  console.log([`${name} (${apps.map((app) => app.name).join(', ')}), ${failure.flag}: ${harms.join(', ') || 'harmless'}`, ...notes].join('\n  '));
+}
+
+const cases = isTimed ? timedCases() : Array.from({ length: Number(amount) }, (_, i) => generateCase(Number(firstSeed) + i));
+// Kubernetes evicts nothing while every zone is down, so this node outlives all cases.
+const spare = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'spare' } };
+await library.apply(spare);
+await kubelets.boot('spare');
+for (let first = 0; first < cases.length; first += casesAtOnce) {
+  const batch = cases.slice(first, first + casesAtOnce), rehearsals = [];
+  try {
+    await Promise.all(batch.map(build));
+    const inventory = await readInventory(library), timings = grace === 50 ? undefined : `nodeGrace=${grace}s`;
+    for (const { name, failure } of batch) {
+      rehearsals.push(await rehearse(inventory, { failures: [failure.flag], namespaces: [name], timings, fixes: false }));
+    }
+    const observed = await Promise.all(batch.map(fail));
+    batch.forEach((subject, i) => compare(subject, rehearsals[i], observed[i]));
+  } finally {
+    await Promise.all(batch.map(remove));
+  }
+}
+await library.delete(spare);
+kubelets.stop();
+console.log(Object.entries(totals).map(([name, count]) => `${name}: ${count}`).join(', '));
+process.exit(totals.falseSurvives === 0 && totals.falseAlarms <= totals.cases / 20 && totals.wrongTimes === 0 ? 0 : 1);
