@@ -58,6 +58,7 @@ export function faultText(fault: Fault): string {
     case 'pause': case 'move': case 'disk-fails': case 'leave': case 'late':
     case 'shutdown': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
       return `${fault.kind} ${fault.peer}`;
+    case 'storage': return `storage ${fault.peer}: ${fault.harm}${fault.during === undefined ? '' : ` during ${fault.during}`}`;
     case 'pressure': return `pressure ${fault.peer}: short of ${fault.short}`;
     case 'pod-traffic': return `pod-traffic ${fault.peer} ⇹ ${fault.other ?? 'all'}: drops ${fault.drops}`;
     case 'slow-disk': return `slow-disk ${fault.peer}: up to ${fault.conditions.syncMsMax} ms a sync`;

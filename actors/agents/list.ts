@@ -5,6 +5,7 @@ import { createDnsAgent } from './dns/agent.ts';
 import { createClaimMeter } from './pod/volumes/claim-meter.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
+import { createReplicatedVolumeAgent } from './replicated/agent.ts';
 import { createServiceAgent } from './service/agent.ts';
 
 export const agentFactories: readonly AgentFactory[] = [
@@ -13,4 +14,5 @@ export const agentFactories: readonly AgentFactory[] = [
   createServiceAgent,
   createReclaimer,
   createClaimMeter,
+  createReplicatedVolumeAgent,
 ];

@@ -48,6 +48,7 @@ import { volumeClaimController } from './controllers/volume/claims.ts';
 import { defaultClassController } from './controllers/volume/default-class.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
+import { createReplicatedVolumeController } from './controllers/volume/replicated/controller.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createEvictionController } from './node/eviction.ts';
 import { createFencingController } from './node/fencing.ts';
@@ -126,6 +127,7 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
   const scheduler = createScheduler(services, term);
   const stateful = [
     createEvictionController(services),
+    createReplicatedVolumeController(services),
     createFencingController(services, leaseAges),
     createRebalancer(services, scheduler.predict),
     createAutoscalerController(services),

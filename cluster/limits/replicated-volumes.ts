@@ -21,4 +21,55 @@ export const replicatedLimits = {
   rebuildsPerNodeMax: 2,
   /** A checkpoint is taken once this much has changed. It is about what a new epoch has to copy. */
   checkpointBytes: 32 * mebibyte,
+  /** A learner joins after this many passes, even if the volume changes faster than they copy. */
+  learnerPassesMax: 5,
+  /** Passes after the first may go this much faster, so that they gain on the writer. */
+  laterPassSpeedup: 4,
+  /** How long a node may take to fence its store or take a mark for a new epoch, during which writes wait. */
+  stepTimeoutMs: 10_000,
+  /** The same for a checkpoint, which holds nothing up. It covers a restart of the peer. */
+  checkpointTimeoutMs: 60_000,
+  /** Failed checkpoints in a row after which a new epoch takes their place. */
+  checkpointAttemptsMax: 3,
+  /** How long an epoch waits for further copies that are almost ready, which saves the next one. */
+  gatherMs: 3_000,
+  /** The pause before a writer or a front is replaced, so that one that keeps dying can't flood the log. */
+  replaceAfterMs: 500,
+  /** A copy that has failed is tried again after this, doubled for each failure in a row. */
+  faultBackoffMsMin: 2_000,
+  faultBackoffMsMax: 120_000,
+  /** The longest such wait while writes are waiting too. */
+  blockedBackoffMsMax: 8_000,
+  /** After this many failures in a row a copy is rebuilt elsewhere. */
+  faultsMax: 4,
+  /** A copy's failures are forgotten once it has taken writes for this long. */
+  forgiveAfterMs: 30_000,
+  /** How long another node waits for a live one to unmount. It allows for writing out a large page cache. */
+  releaseTimeoutMs: 120_000,
+  /** How often a resync that waits for its turn looks again. */
+  turnCheckMs: 5_000,
+  /** How often a node asks the engine about a volume that it has mounted or is primary of, and about the others. */
+  activePollMs: 1_000,
+  idlePollMs: 5_000,
+  /** A writer that has stalled for this long probes its stores, which get as long again to answer. */
+  stallMs: 2_000,
+  /** A resync that makes no progress for this long fails. */
+  resyncStallMs: 10_000,
+  /** For calls to the engine that move no data. Reserving a large file is the slowest. */
+  callTimeoutMs: 120_000,
+  /** For calls that last as long as there is data to move, or as writes wait. */
+  longCallTimeoutMs: 86_400_000,
+  /** A failed call is repeated after this, doubled each time. */
+  retryMsMin: 250,
+  retryMsMax: 10_000,
+  /** How long a pod waits for its volume before it gets an event that says why. */
+  mountPatienceMs: 15_000,
+  /** How long the end of a pod waits for its file system to be written out. */
+  syncTimeoutMs: 20_000,
+  /** A copy that can't be created is placed elsewhere after this, by when its node has reported its free space. */
+  createTimeoutMs: 15_000,
+  /** How often a claim that can't be provisioned, or a class that waits for a feature level, is looked at again. */
+  provisionRetryMs: 5_000,
+  /** Free space is reported again once it has changed by this share, and by the size of the smallest volume. */
+  capacityChangePercent: 5,
 } as const;

@@ -1,6 +1,8 @@
 // The StorageClass `replicated`, its parameters, and the PersistentVolumes that it provisions.
 
 import { replicatedLimits } from '../limits/replicated-volumes.ts';
+import { quantityValue } from './quantity.ts';
+import { awaitsDataDeletion } from './storage.ts';
 import type { PersistentVolume } from './storage.ts';
 import type { Node } from './types.ts';
 
@@ -44,3 +46,13 @@ export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume
 
 /** A cordoned node gets no new copies, and hands over those for which another node has room. */
 export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true;
+
+/** The only state in which its copies may be deleted. */
+export const awaitsCopyDeletion = (volume: PersistentVolume): boolean =>
+  isReplicatedVolume(volume) && awaitsDataDeletion(volume, replicatedDataFinalizer);
+
+/** The bytes that each copy takes for a claim of this size. */
+export function copySize(quantity: string): number {
+  const { sizeBytesMin, sizeStepBytes } = replicatedLimits;
+  return Math.max(sizeBytesMin, Math.ceil((quantityValue(quantity) ?? 0) / sizeStepBytes) * sizeStepBytes);
+}

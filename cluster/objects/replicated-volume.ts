@@ -37,6 +37,10 @@ export interface VolumeRecord extends KubeObject {
   readonly mark: number;
   /** The latest mark at which the in-sync copies agreed; 0 if no writer has ever run. */
   readonly checkpoint: number;
+  /** No writer can have run since the in-sync copies were last made equal and flushed. */
+  readonly identical: boolean;
+  /** How many copies, sessions and attachments have been named. */
+  readonly serial: number;
   readonly copies: readonly Copy[];
   readonly attachment: Attachment | null;
   /** Copies that their nodes have yet to delete. */
@@ -52,7 +56,7 @@ export interface Copy {
   readonly inSync: boolean;
   /** `member`: in this epoch's write set. `learner`: being resynced in the background. */
   readonly role: 'member' | 'learner' | 'idle';
-  /** Null while idle. */
+  /** Null while idle, for a member whose session has broken, and for a learner that is ready to join. */
   readonly session: Session | null;
   /** The run of its store that the leader knows; null until the copy has been created. */
   readonly run: string | null;
@@ -74,6 +78,8 @@ export interface Session {
   readonly export: string;
   /** How the primary finds the differences: by both stores' changes since this checkpoint, by hashes, or by `caughtUp`. */
   readonly resync: number | 'hashes' | 'caughtUp' | 'none';
+  /** For a learner, how many resyncs have come before this one. */
+  readonly pass: number;
 }
 
 export interface StoreAddress { readonly host: string; readonly port: number }
@@ -91,12 +97,12 @@ export interface CopyReport {
   readonly outgrown: number | null;
   /** From the primary. */
   readonly transfers: readonly Transfer[];
+  /** From the primary. */
+  readonly compared: readonly (ComparisonResult & { readonly id: string; readonly failure: string | null })[];
 }
 
 export type Transfer = { readonly node: string; readonly export: string } & (
-  /** `mark`: for a learner, its new `caughtUp`. */
-  | { readonly outcome: 'synced'; readonly mark: string | null }
-  | { readonly outcome: 'compared'; readonly id: string; readonly differingBytes: number; readonly skippedBytes: number }
+  | { readonly outcome: 'synced'; readonly bytes: number }
   /** `blame` is null if the transfer was only interrupted. */
   | { readonly outcome: 'failed'; readonly blame: 'source' | 'target' | null; readonly message: string });
 
@@ -130,8 +136,10 @@ export interface Comparison {
   /** The checkpoint at which it started. */
   readonly since: number;
   readonly message: string;
-  readonly results: readonly { readonly node: string; readonly differingBytes: number; readonly skippedBytes: number }[];
+  readonly results: readonly ComparisonResult[];
 }
+
+export interface ComparisonResult { readonly node: string; readonly differingBytes: number; readonly skippedBytes: number }
 
 /** Written by each node, and only once the cluster has a replicated claim. */
 export interface StorageNode extends KubeObject {
@@ -153,6 +161,14 @@ export const isServing = ({ session, run, report }: Copy): boolean =>
 export const hasMark = ({ run, report }: Copy, mark: number): boolean =>
   report?.store?.run === run && report.marks.includes(mark);
 
+export const checkpointMark = (mark: number): string => `c${mark}`;
+/** The mark that the primary takes before it resyncs a learner in this session. */
+export const passMark = (session: Session): string => `p${session.export}`;
+
 /** The record with a request for a comparison, whose outcome appears under the same id. */
 export const withComparison = (record: VolumeRecord, id: string): VolumeRecord =>
   ({ ...record, comparison: { id, state: 'requested', since: 0, message: '', results: [] } });
+
+/** Identifies the running comparison in reports. One that a new epoch interrupts starts over under another name. */
+export const comparisonRun = ({ comparison }: VolumeRecord): string | null =>
+  comparison?.state === 'running' ? `${comparison.id}/${comparison.since}` : null;

@@ -104,6 +104,13 @@ export function classNameOf(object: PersistentVolume | PersistentVolumeClaim): s
   return object.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? object.spec.storageClassName ?? '';
 }
 
+/** The nodes for which the class provisions volumes; undefined if all. */
+export function topologyOf({ allowedTopologies = [] }: StorageClass): NodeSelector | undefined {
+  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
+    ({ matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' as const })) }));
+  return allowedTopologies.length === 0 ? undefined : { nodeSelectorTerms };
+}
+
 export const requestedSize = (claim: PersistentVolumeClaim): string =>
   claim.spec.resources?.requests?.['storage'] ?? '0';
 export const volumeSize = (volume: PersistentVolume): string => volume.spec.capacity?.['storage'] ?? '0';
@@ -146,7 +153,7 @@ export function localVolumeOf({ spec: { csi } }: PersistentVolume): { node: stri
 }
 
 /** The only state in which a node may delete a local volume's directory. It then removes the finalizer. */
-export function awaitsDataDeletion(volume: PersistentVolume): boolean {
+export function awaitsDataDeletion(volume: PersistentVolume, finalizer = localDataFinalizer): boolean {
   return volume.status?.phase === 'Released' && volume.spec.persistentVolumeReclaimPolicy === 'Delete'
-    && (volume.spec.claimRef?.uid ?? '') !== '' && (volume.metadata.finalizers ?? []).includes(localDataFinalizer);
+    && (volume.spec.claimRef?.uid ?? '') !== '' && (volume.metadata.finalizers ?? []).includes(finalizer);
 }

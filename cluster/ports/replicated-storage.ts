@@ -98,6 +98,8 @@ export type DeviceCall =
   | { readonly call: 'format' }
   /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
   | { readonly call: 'mount'; readonly grow: boolean }
+  /** Writes out and flushes the file system, if one is mounted. */
+  | { readonly call: 'sync' }
   /**
    * Succeeds once every write that reached any store before this call has reached all of them, and has been flushed.
    * Fails if this epoch's writer is gone or ever had an error, and as `busy` if it finds no such moment.

@@ -74,6 +74,8 @@ export type VolumeSource =
   /** `type` is that of a hostPath volume. A `persistent` one fails while a disk that once held it is not mounted. */
   | { readonly kind: 'host'; readonly path: string; readonly type: string; readonly persistent?: true }
   | { readonly kind: 'nfs'; readonly server: string; readonly path: string; readonly options: readonly string[] }
+  /** Never reaches the port: the kubelet waits for the volume's mount, and sets that up as a `host` volume. */
+  | { readonly kind: 'replicated'; readonly volume: string }
   | LocalSource;
 
 /** A directory of the built-in provisioner. */

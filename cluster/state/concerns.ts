@@ -7,6 +7,7 @@
 import { floatingIps } from '../objects/floating-ip.ts';
 import { networkPolicies } from '../objects/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
+import { volumeRecords } from '../objects/replicated-volume.ts';
 import { tokenKeysResource } from '../objects/service-account.ts';
 import { storage } from '../objects/storage.ts';
 import type { Pod } from '../objects/types.ts';
@@ -23,7 +24,7 @@ export interface Concerns {
   readonly references: ReadonlySet<string>;
   /** Services whose routes may be others now. */
   readonly services: ReadonlySet<ObjectKey>;
-  /** The names of the PersistentVolumes that changed. */
+  /** The names of the PersistentVolumes that changed, or whose record of copies did. */
   readonly volumes?: readonly string[];
   /** Whether the keys that sign tokens changed. */
   readonly tokenKeys?: boolean;
@@ -40,7 +41,7 @@ export const nobody: Concerns = {
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
-  networkPolicies, resources.namespaces, floatingIps,
+  networkPolicies, resources.namespaces, volumeRecords, storage.classes, floatingIps,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {
@@ -61,7 +62,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
         }
         break;
       case resources.nodes: nodes.set(name, change.type === 'DELETED'); break;
-      case storage.volumes: volumes.push(name); break;
+      case storage.volumes: case volumeRecords: volumes.push(name); break;
       case tokenKeysResource: tokenKeys = true; break;
       case resources.serviceAccounts: case storage.claims:
       case resources.configMaps: case resources.secrets: references.add(namespace); break;

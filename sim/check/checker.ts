@@ -85,7 +85,7 @@ export interface Checker {
   readonly lifecycle: LifecycleOracle;
   /** Rare states that were reached. */
   readonly marks: Marks;
-  /** Replaces the listener that hears of each committed command. */
+  /** Adds a listener that hears of each committed command. */
   onCommit(listener: (committed: Committed) => void): void;
   /** A machine has come that was not there at the beginning. */
   added(disk: DiskView): void;
@@ -144,7 +144,7 @@ export function createChecker(
   const matching = createMatchingOracle(report, log, diskOf);
   const gossip = createGossipOracle(report, nowMs, readMessage, isLarge(first.length));
   const nameOf = (peer: PeerId): string => diskOf.get(peer)?.name ?? peer;
-  let listener: ((committed: Committed) => void) | null = null;
+  const listeners: ((committed: Committed) => void)[] = [];
   let committedMembers: readonly LogMember[] = [];
   const fields = createFieldsOracle(report, nameOf), ownership = createOwnershipOracle(report, history);
   const cleanup = createCleanupOracle(report), evictions = createEvictionsOracle(report);
@@ -210,7 +210,7 @@ export function createChecker(
     endings.applied(command, applied.changes);
     workloads.applied(sight.of(command), history.state, entry, command, applied);
     const seen = command.fence === undefined ? null : sight.of(command);
-    listener?.({ entry, seen, changes: applied.changes });
+    for (const listener of listeners) listener({ entry, seen, changes: applied.changes });
     lifecycle.applied(history.state, command, seen, applied.changes);
     counts.applied(seen, applied.changes);
     jobs.applied(seen, applied.changes);
@@ -298,7 +298,7 @@ export function createChecker(
 
   return {
     history, containers, clients, watches, gossip, marks, lifecycle,
-    onCommit(next) { listener = next; },
+    onCommit(next) { listeners.push(next); },
     called(machine, call, state, diskWasShort) {
       cleanup.called(machine, call, state);
       endings.called(machine, call, state);

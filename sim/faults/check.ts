@@ -9,6 +9,7 @@ import type { ClockFault } from '../ports/clock.ts';
 import { noFaults } from '../ports/containers.ts';
 import { schedulerPolicies } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
+import { storageHarms, volumeSteps } from './storage.ts';
 import { userNames } from './users.ts';
 import type { DiskConditions } from '../ports/disk.ts';
 import type { LinkConditions } from '../ports/network/conditions.ts';
@@ -111,7 +112,7 @@ type FaultShapes = {
 };
 
 /** Fields that a plan of an earlier version does not have. */
-const optionalInFault: readonly string[] = ['keeps', 'containers', 'other'];
+const optionalInFault: readonly string[] = ['keeps', 'containers', 'other', 'during'];
 
 function checkFault(value: unknown, path: string, peers: number): unknown {
   const shapes = faultShapes(peers), { kind } = record(value, path);
@@ -169,6 +170,7 @@ function faultShapes(peers: number): FaultShapes {
     'missing-volumes': { peer }, 'frozen-disk': { peer },
     'pressure': { peer, short: oneOf(['memory', 'disk', 'pids', 'images']) },
     'pod-traffic': { peer, other: peer, drops: oneOf(['all', 'large', 'probes']) },
+    'storage': { peer, harm: oneOf(storageHarms), during: oneOf(volumeSteps) },
     'late': { peer: integer(2, Math.max(2, peers)) }, 'leave': { peer },
     'replace': { peer, name: oneOf(['same', 'other']) },
   };

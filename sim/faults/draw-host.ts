@@ -2,9 +2,10 @@
 
 import type { Random } from '../../cluster/random.ts';
 import type { Fault, Timed } from './plan.ts';
+import { storageHarms, volumeSteps } from './storage.ts';
 
 export type HostFaultClass =
-  | 'outage' | 'shutdown' | 'pressure' | 'engine' | 'volumes' | 'pod-traffic' | 'partial-partition' | 'frozen-disk';
+  | 'outage' | 'shutdown' | 'pressure' | 'engine' | 'volumes' | 'pod-traffic' | 'partial-partition' | 'frozen-disk' | 'replicas';
 
 export function drawHostFault(random: Random, fault: HostFaultClass, peer: number, peers: number, timed: Timed): Fault {
   const pick = <T>(...choices: readonly T[]): T => choices[random.below(choices.length)] as T;
@@ -27,6 +28,8 @@ export function drawHostFault(random: Random, fault: HostFaultClass, peer: numbe
         { ...timed, kind: 'containers', peer, oneIn: 1, how: 'prune' });
     case 'volumes': return { ...timed, kind: pick('hung-volume', 'missing-volumes'), peer };
     case 'frozen-disk': return { ...timed, kind: 'frozen-disk', peer };
+    case 'replicas':
+      return { ...timed, kind: 'storage', peer, harm: pick(...storageHarms), ...random.chance(2, 3) && { during: pick(...volumeSteps) } };
     case 'pod-traffic':
       return {
         ...timed, kind: 'pod-traffic', peer, drops: pick('all', 'all', 'large', 'probes'),

@@ -19,6 +19,7 @@ import type { LinkConditions } from '../ports/network/conditions.ts';
 import type { Shortage } from '../ports/pressure.ts';
 import { drawSetup } from './setup.ts';
 import type { ClusterSetup } from './setup.ts';
+import type { StorageFault } from './storage.ts';
 import { userNames } from './users.ts';
 
 export const faultClasses = [
@@ -28,6 +29,7 @@ export const faultClasses = [
   'clocks', 'rates', 'runtime', 'containers', 'late', 'leave', 'replace',
   'rough-return', 'upgrade',
   'outage', 'shutdown', 'pressure', 'engine', 'volumes', 'pod-traffic', 'partial-partition', 'frozen-disk',
+  'replicas',
 ] as const;
 export type FaultClass = (typeof faultClasses)[number];
 
@@ -37,7 +39,7 @@ export type LinkName = readonly [from: number, to: number];
 export interface Timed { readonly atMs: number; readonly forMs: number }
 
 export type Fault = Timed
-  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault | HostFault);
+  & (NetworkFault | ProcessFault | DiskFault | ClockSetting | RuntimeFault | MemberFault | HostFault | StorageFault);
 
 export type NetworkFault =
   /** Peers in neither group see both: a bridge. */

@@ -64,6 +64,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       return { ok: false, message: `the volume's data is missing: there is no directory ${path}` };
     }
     if (source.kind === 'nfs') return ensure(`/nfs/${source.server}${source.path}`);
+    if (source.kind === 'replicated') return { ok: false, message: 'a replicated volume is set up through its mount' };
     // A simulated host has whatever path a pod expects.
     if (source.kind === 'host') return ensure(`/host${source.path}`, /^(Directory|$)/.test(source.type) ? null : '');
     if (source.kind === 'image') {

@@ -29,6 +29,7 @@ import { startHasty } from './hasty.ts';
 import { startHistorian } from './historian.ts';
 import { startImporter } from './importer.ts';
 import { startJobber } from './jobber.ts';
+import { startKeeper } from './keeper.ts';
 import { startLodger } from './lodger.ts';
 import { earlierUserNames, userNames } from '../faults/users.ts';
 import { startNotable } from './notable.ts';
@@ -180,6 +181,7 @@ export function startUsers(world: World): readonly string[] {
   user('signer', (client) => startSigner(client, during));
   user('tuner', (client) => startTuner(client, nodes, during));
   user('elector', (client) => startElector(client, world, during));
+  user('keeper', (client) => startKeeper(client, world, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });

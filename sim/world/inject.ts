@@ -91,6 +91,7 @@ function begin(world: World, fault: Fault): End {
     case 'runtime': case 'runtime-down': case 'containers': return harmRuntime(world, fault);
     case 'pressure': case 'hung-engine': case 'hung-volume': case 'missing-volumes': case 'frozen-disk':
     case 'pod-traffic': return harmHost(world, fault);
+    case 'storage': return world.replication.harm(world.machine(fault.peer).engine, fault);
     case 'shutdown': return shutDown(world, fault.peer);
     case 'late': return hold(world, fault.peer);
     case 'leave': {

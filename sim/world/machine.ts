@@ -50,6 +50,8 @@ import type { SimStorage } from '../ports/volumes.ts';
 import { checkVolumeCall } from '../check/storage/volumes.ts';
 import { createTraffic } from '../ports/traffic.ts';
 import type { SimTraffic } from '../ports/traffic.ts';
+import type { SimEngine } from '../ports/replicated/engine.ts';
+import type { SimReplication } from './replication.ts';
 import type { Witness } from './witness.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { LevelCheck } from '../check/log/levels.ts';
@@ -75,6 +77,8 @@ export interface Machine {
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly storage: SimStorage;
+  /** Of replicated volumes. */
+  readonly engine: SimEngine;
   readonly pressure: SimPressure;
   readonly watchdog: SimWatchdog;
   readonly traffic: SimTraffic;
@@ -145,6 +149,7 @@ export interface MachineWorld {
   readonly scheduler: SimScheduler;
   readonly network: SimNetwork;
   readonly paths?: SimPaths;
+  readonly replication: SimReplication;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
   readonly report?: Report;
@@ -190,6 +195,7 @@ export function createMachine(
     driftPpm: null, fuse: createFuse(id), burnt: null, release: initialRelease(plan),
     disk: createDisk(scheduler, seed, plan.disks),
     storage: storageOf(world, () => machine, seed),
+    engine: world.replication.engineFor(name, id, () => machine),
     host: createSimHost({
       schedule: (ms, work) => { scheduler.at(scheduler.nowMs() + ms, work); },
       wallMs: () => Math.floor(worldEpochMs + scheduler.nowMs()),
@@ -208,7 +214,7 @@ export function createMachine(
     }),
     pressure: createSimPressure(scheduler, (container) => machine.host.usageOf(container)?.diskBytes ?? 0),
     podNetwork: createSimPodNetwork(plan.setup !== undefined),
-    watchdog: createSimWatchdog(scheduler, () => machine.host, () => driftOf(machine, plan)),
+    watchdog: createSimWatchdog(scheduler, () => machine.host, () => driftOf(machine, plan), (volume) => machine.engine.kill('front', volume)),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
     blank: (number > 1 && plan.formed !== true) || generation > 0,
@@ -231,6 +237,7 @@ function storageOf(
     },
     observe(call) {
       observer?.()?.volumeCall(machine(), call);
+      if (call.call === 'set-up' && call.source.kind === 'host') machine().engine.given(call.source.path, call.pod);
       if (report === undefined) return;
       const { name, host } = machine();
       checkVolumeCall(call, { name, containers: () => host.inspect().containers, state: () => checker().history.state }, report);
@@ -275,6 +282,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), world.servers, deliver),
     volumes: machine.storage.open(deliver),
+    replicatedStorage: machine.engine.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),
     ...plan.setup && { pressure: machine.pressure.open(run, deliver) },
     once: world.once,

@@ -37,6 +37,8 @@ import { createTrace } from '../ports/trace.ts';
 import type { Note, SimTrace } from '../ports/trace.ts';
 import type { Observer } from './observer.ts';
 import type { Witness } from './witness.ts';
+import { createReplication } from './replication.ts';
+import type { SimReplication } from './replication.ts';
 import { createLevelCheck } from '../check/log/levels.ts';
 import { isWaived } from './waivers.ts';
 import { releases } from './upgrade.ts';
@@ -46,6 +48,7 @@ export interface World {
   readonly heap: SimHeap;
   readonly network: SimNetwork;
   readonly paths: SimPaths;
+  readonly replication: SimReplication;
   readonly checker: Checker;
   readonly trace: SimTrace;
   /** In order of their numbers. */
@@ -126,8 +129,9 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   };
   const once = createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
+  const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const inner: MachineWorld = {
-    report, levels, paths, observer: () => observer, servers: new Map(),
+    report, levels, paths, replication, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -138,6 +142,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const checker = (options.createChecker ?? createChecker)(report, machines.map(viewOf), heap.nowMs, once);
   const links = createLinkLayer(network, machines), inForce = new Map<Fault, number>();
   let replacements = 0;
+  checker.onCommit(({ changes }) => replication.committed(changes));
 
   function machine(number: number): Machine {
     const found = machines[number - 1];
@@ -193,6 +198,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       // Whoever ran it stops its pods; the machine is of no use to the cluster any more.
       at.holds += 1;
       at.left = true;
+      at.engine.powerOff();
       return at.host.powerOff();
     }
     const excused = reason === toldReason || reason === diskFailure || reason === diskFull || !life.member;
@@ -218,7 +224,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, replication, checker, trace, machines, machine, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);
@@ -231,7 +237,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     crash(number, power = false) {
       const one = machine(number);
       halt(inner, one);
-      if (power) for (const part of [one.host, one.storage, one.traffic, one.podNetwork]) part.powerOff();
+      if (power) for (const part of [one.host, one.storage, one.traffic, one.engine, one.podNetwork]) part.powerOff();
     },
     observe(next) { observer = next; },
     servers: inner.servers,

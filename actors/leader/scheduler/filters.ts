@@ -11,6 +11,7 @@ import { nodeRuntimeFilter } from './node-runtime.ts';
 import { content } from './plugin.ts';
 import type { ClusterEvent, Filter } from './plugin.ts';
 import { podAffinityFilter, podAntiAffinityFilter } from './pod-affinity.ts';
+import { replicatedVolumeFilter } from './replicated-volumes.ts';
 import { topologySpreadFilter } from './topology-spread.ts';
 import { isPortTaken } from './view.ts';
 import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.ts';
@@ -117,6 +118,7 @@ export const filters: readonly StandaloneFilter[] = [
   nodePorts, nodeResourcesFit,
   volumeRestrictionsFilter,
   volumeBindingFilter,
+  replicatedVolumeFilter,
   topologySpreadFilter,
   podAffinityFilter,
   podAntiAffinityFilter,

@@ -2,6 +2,7 @@
 // pods that fitted nowhere get another chance where the change may help them.
 // What always holds: what the scheduler itself writes on a waiting pod (why it waits) wakes nobody.
 
+import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -22,7 +23,8 @@ import type { ClusterView } from './view.ts';
 import { isResized } from '../../../cluster/objects/requests.ts';
 
 const watched = [
-  resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, resources.pods,
+  resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, storageNodes, volumeRecords,
+  resources.pods,
 ];
 
 /** Most changes are of other kinds: they need not wake the scheduler. */
@@ -94,5 +96,6 @@ function applyChange(view: ClusterView, change: Change): ClusterEvent | 'nodeAdd
     if (type === 'DELETED') return { type: 'nodeDeleted' };
     return previous === null ? 'nodeAdded' : { type: 'nodeUpdated', node: object as Node, before: previous as Node };
   }
+  if (resource === volumeRecords) return null;
   return { type: resource === resources.namespaces ? 'namespaceChanged' : 'storageChanged' };
 }

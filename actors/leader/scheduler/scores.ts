@@ -7,6 +7,7 @@ import { tolerates } from '../node/eviction.ts';
 import { nodeAffinityScore } from './node-affinity.ts';
 import type { Score } from './plugin.ts';
 import { podAffinityScore } from './pod-affinity.ts';
+import { replicaLocalityScore } from './replicated-volumes.ts';
 import { topologySpreadScore } from './topology-spread.ts';
 import { standaloneScore } from './standalone.ts';
 import type { StandaloneScore } from './standalone.ts';
@@ -78,4 +79,5 @@ export const scores: readonly StandaloneScore[] = [
   nodeAffinityScore,
   podAffinityScore,
   topologySpreadScore,
+  replicaLocalityScore,
 ].map(standaloneScore);

@@ -2,9 +2,12 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { claimKey, claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { tally } from './tally.ts';
 
 export interface StorageView {
   readonly claims: Map<ObjectKey, PersistentVolumeClaim>;
@@ -14,10 +17,26 @@ export interface StorageView {
   readonly classes: Map<ObjectKey, StorageClass>;
   /** Placed pods by the claims they mount. */
   readonly users: Map<ObjectKey, number>;
+  /** The same, by node. */
+  readonly userNodes: Map<ObjectKey, Map<string, number>>;
+  readonly records: Map<ObjectKey, VolumeRecord>;
+  readonly nodes: Map<ObjectKey, StorageNode>;
 }
 
-export const createStorageView = (): StorageView =>
-  ({ claims: new Map(), volumes: new Map(), unbound: new Map(), classes: new Map(), users: new Map() });
+export const createStorageView = (): StorageView => ({
+  claims: new Map(), volumes: new Map(), unbound: new Map(), classes: new Map(), users: new Map(), userNodes: new Map(),
+  records: new Map(), nodes: new Map(),
+});
+
+export function countUser(view: StorageView, pod: Pod, node: string, sign: 1 | -1): void {
+  for (const claim of claimKeysOf(pod)) {
+    const nodes = view.userNodes.get(claim) ?? new Map<string, number>();
+    tally(view.users, claim, sign);
+    tally(nodes, node, sign);
+    if (nodes.size === 0) view.userNodes.delete(claim);
+    else view.userNodes.set(claim, nodes);
+  }
+}
 
 /** `object` is null if it was deleted. */
 export function updateStorageView(view: StorageView, key: ObjectKey, object: KubeObject | null): void {
@@ -28,6 +47,8 @@ export function updateStorageView(view: StorageView, key: ObjectKey, object: Kub
   }
   if (resource === storage.claims) keep(view.claims);
   else if (resource === storage.classes) keep(view.classes);
+  else if (resource === volumeRecords) keep(view.records);
+  else if (resource === storageNodes) keep(view.nodes);
   else if (resource === storage.volumes) {
     const { phase = 'Pending' } = (object as PersistentVolume | null)?.status ?? {};
     keep(view.volumes);

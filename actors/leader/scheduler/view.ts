@@ -27,7 +27,7 @@ import { nodePrototype, viewOfNode } from './node-pods.ts';
 import { sameLabels } from './plugin.ts';
 import { PodIndex } from './pod-index.ts';
 import type { PodGroup } from './pod-index.ts';
-import { claimKeysOf, createStorageView, updateStorageView } from './storage-view.ts';
+import { countUser, createStorageView, updateStorageView } from './storage-view.ts';
 import type { StorageView } from './storage-view.ts';
 import { tally } from './tally.ts';
 import { TopologyIndex } from './topology.ts';
@@ -342,7 +342,7 @@ function countOnNode(view: ClusterView, node: NodeView, placed: Placed, sign: 1 
 }
 
 function countInCluster(view: ClusterView, { pod, owner, node }: Placed, sign: 1 | -1): void {
-  for (const claim of claimKeysOf(pod)) tally(view.storage.users, claim, sign);
+  countUser(view.storage, pod, node, sign);
   if (owner === null) return;
   const nodes = view.owners.get(owner) ?? new Map<string, number>();
   tally(nodes, node, sign);

@@ -10,7 +10,7 @@ import { controllerOf, updateOp } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import {
   classKey, classNameOf, ephemeralClaimName, isClaimBound, isReservedFor, noProvisioner, requestedSize,
-  selectedNodeAnnotation, storage, volumeFits, volumeKey, volumeSize,
+  selectedNodeAnnotation, storage, topologyOf, volumeFits, volumeKey, volumeSize,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -146,11 +146,7 @@ function assignVolumes(
   return taken;
 }
 
-function allowsNode({ allowedTopologies = [] }: StorageClass, { node }: NodeView): boolean {
-  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
-    ({ matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' as const })) }));
-  return allowedTopologies.length === 0 || matchesNodeSelector({ nodeSelectorTerms }, node);
-}
+const allowsNode = (storageClass: StorageClass, { node }: NodeView): boolean => matchesNodeSelector(topologyOf(storageClass), node);
 
 const claimsOf = (pod: Pod, view: StorageView): readonly PersistentVolumeClaim[] =>
   claimKeysOf(pod).flatMap((key) => view.claims.get(key) ?? []);

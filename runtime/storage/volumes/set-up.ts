@@ -36,6 +36,7 @@ export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promis
       if (source.persistent === true) await requireDisk(storage, await resolveExisting(source.path));
       return withFsGroup(storage, call, await checkHostPath(source.path, source.type));
     case 'local': return withFsGroup(storage, call, await openLocalVolume(storage, source));
+    case 'replicated': throw new Error('a replicated volume is set up through its mount');
     default: return unreachable(source);
   }
 }

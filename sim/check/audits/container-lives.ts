@@ -7,6 +7,7 @@ import type { ContainerFact } from '../../../cluster/ports.ts';
 import { isActive } from '../facts/phases.ts';
 import { versionsSince } from '../facts/seen.ts';
 import { firstFinding, lasting } from './audit.ts';
+import { usesReplicatedClaim } from '../../../cluster/state/replicated-volumes.ts';
 import type { Audit, AuditContext, SimNode } from './audit.ts';
 import { resourcesOf } from './container-specs.ts';
 import { wrongEviction } from './evictions.ts';
@@ -86,6 +87,8 @@ export function auditContainerLives(context: AuditContext): Audit {
     const { sandboxes, containers } = node.host.inspect(), { activeDeadlineSeconds, restartPolicy } = pod.spec;
     const own = sandboxes.filter((each) => each.pod.uid === pod.metadata.uid);
     if (!isActive(pod) || !own.some(({ id, running }) => id === life.fact.sandbox && running)) return null;
+    // Its volume may have been mounted anew.
+    if (usesReplicatedClaim(context.history.state, pod)) return null;
     if (node.suffered(['shutdown', ...stalls], life.startedMs) || isOutdated(life, pod)) return null;
     if ((['startupProbe', 'livenessProbe', 'postStart'] as const)
       .some((kind) => (life.streaks.get(kind)?.failedMs ?? null) !== null)) {

@@ -16,6 +16,7 @@ import { auditMounts } from './mounts.ts';
 import { auditNetworkPolicies } from './network-policies.ts';
 import { auditPaths } from './paths.ts';
 import { auditPlacement } from './placement.ts';
+import { auditReplicatedVolumes } from './replicated-volumes.ts';
 import { auditScratchObjects } from './scratch.ts';
 import { auditServices } from './services.ts';
 import { auditStatefulSets } from './stateful-sets.ts';
@@ -24,7 +25,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditStatefulSets, auditDaemonSets, auditJobPolicies, auditCronJobs, auditAutoscalers,
   auditFailover, auditFencing, auditPlacement,
   auditServices, auditNetworkPolicies, auditPaths,
-  auditClaims, auditMounts,
+  auditClaims, auditMounts, auditReplicatedVolumes,
   auditContainerSpecs, auditContainerLives, auditEvictions,
   auditIdentities, auditScratchObjects,
 ];

@@ -66,7 +66,7 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
 
 /** Relabelling a host path or an NFS share would lock out the programs that own it. */
 function isMadeByShoal(call: VolumeCall): boolean {
-  return call.call === 'write-file' || (call.call === 'set-up' && ['empty', 'files', 'image', 'local'].includes(call.source.kind));
+  return call.call === 'write-file' || (call.call === 'set-up' && ['empty', 'files', 'image', 'local', 'replicated'].includes(call.source.kind));
 }
 
 /** A container that mounts its own /etc/hosts or /etc/resolv.conf keeps it. */

@@ -11,6 +11,7 @@ import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
 import { createFileBudget } from './file-budget.ts';
 import { setUpImageVolume } from './image-volume.ts';
 import { setUpLocalVolume } from './local-data.ts';
+import { createReplicatedMounts } from './replicated-mounts.ts';
 import { syncMachine } from './sync-machine.ts';
 import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
@@ -29,7 +30,10 @@ export interface PodVolumes {
   changed(pod?: Pod): void;
   /** Makes the next sync repeat its calls, in case something on the node removed the files. */
   invalidate(): void;
-  stop(): void;
+  /** The record of a replicated volume changed. */
+  recordChanged(): void;
+  /** Calls `synced` once the pod's replicated volumes have been written out. */
+  stop(synced?: () => void): void;
 }
 
 export interface Prepared extends Wanted { readonly path: string }
@@ -43,7 +47,7 @@ export interface VolumeStatus {
 export type PullImage = (image: string, done: (result: RuntimeResult) => void, pod: Pod) => void;
 
 const isPersistent = ({ call }: Wanted): boolean =>
-  call.call === 'set-up' && (call.source.kind === 'local' || (call.source.kind === 'host' && call.source.persistent === true));
+  call.call === 'set-up' && (['local', 'replicated'].includes(call.source.kind) || (call.source.kind === 'host' && call.source.persistent === true));
 
 export function createPodVolumes(
   services: PeerServices, recorder: Recorder, initial: Pod,
@@ -55,6 +59,7 @@ export function createPodVolumes(
   const stale = new Set<string>();
   const warned = new Set<string>();
   const tokens = createTokenSource(services, warnOnce);
+  const replicated = createReplicatedMounts(services);
   const awaitingSync: ((status: VolumeStatus) => void)[] = [];
   let pod = initial;
   let podIP = pod.status?.podIP;
@@ -78,6 +83,7 @@ export function createPodVolumes(
 
   function send(_: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
     if (call.call === 'set-up' && call.source.kind === 'local') return setUpLocalVolume(services, call, call.source, done);
+    if (call.call === 'set-up' && call.source.kind === 'replicated') return replicated.setUp(call, call.source.volume, done);
     if (call.call !== 'set-up' || call.source.kind !== 'image') return callVolumes(services, call, done);
     setUpImageVolume(services, {
       call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped,
@@ -158,12 +164,17 @@ export function createPodVolumes(
     invalidate() {
       for (const name of prepared.keys()) stale.add(name);
     },
-    stop() {
+    recordChanged() {
+      replicated.changed();
+      if (replicated.isOverdue()) changed();
+    },
+    stop(synced) {
       stopped = true;
       onReady = null;
       actor.stop();
       prepared.clear();
       for (const done of awaitingSync.splice(0)) done({ prepared, errors });
+      replicated.stop(synced);
     },
   };
 }

@@ -61,7 +61,11 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     else ended.add(uid);
     if (volumes === undefined && !isLeftover) return done();
     active.delete(uid);
-    volumes?.stop();
+    if (volumes === undefined) remove(uid, volumes, done);
+    else volumes.stop(() => remove(uid, volumes, done));
+  }
+
+  function remove(uid: string, volumes: PodVolumes | undefined, done: () => void): void {
     callVolumes(services, { call: 'tear-down', pod: uid }, (reply) => {
       if (!reply.ok && hasVolumesPort(services)) {
         leftovers.add(uid);
@@ -120,7 +124,8 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     },
     footprint: (uid, isThorough, done) => measureFootprint(services, uid, active.get(uid)?.prepared() ?? [], isThorough, done),
     memoryBytes: (uid) => filesInMemoryBytes(active.get(uid)?.prepared() ?? []),
-    changes({ pods, references, tokenKeys }) {
+    changes({ pods, references, tokenKeys, volumes: changed = [] }) {
+      if (changed.length > 0) for (const volumes of active.values()) volumes.recordChanged();
       for (const { object } of pods.get(services.self.name) ?? []) {
         const pod = object as Pod;
         if (pod.spec.volumes !== undefined) active.get(pod.metadata.uid)?.changed(pod);

@@ -9,6 +9,9 @@ import { hasFinalizer, isDeleting, withFinalizer } from '../../../../cluster/obj
 import { controllerOf, keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isTerminating } from '../../../../cluster/objects/pod-state.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
+import { isReplicatedVolume } from '../../../../cluster/objects/replicated-class.ts';
+import { volumeRecords } from '../../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../cluster/objects/replicated-volume.ts';
 import {
   claimKey, claimNamesOf, claimProtection, isClaimBound, isReservedFor, localVolumeOf, requestedSize, storage,
   volumeKey, volumeMismatch, volumeSize,
@@ -24,6 +27,7 @@ import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { bindingOps } from './binding.ts';
 import { affectsMatching, bestVolume, unboundVolumes } from './matching.ts';
 import { provision } from './provisioning.ts';
+import { expandReplicatedClaim } from './replicated/provisioning.ts';
 
 export const volumeClaimController: ControllerDefinition = {
   name: 'volume-claims',
@@ -36,6 +40,11 @@ export const volumeClaimController: ControllerDefinition = {
 function affectedClaims(state: State, change: Change): readonly string[] {
   const { resource, namespace } = splitKey(change.key);
   if (resource === storage.claims) return [change.key];
+  if (resource === volumeRecords) {
+    const reference = get<PersistentVolume>(state, volumeKey(change.object.metadata.name))?.spec.claimRef;
+    const hasGrown = (change.object as VolumeRecord).formattedBytes !== (change.previous as VolumeRecord | null)?.formattedBytes;
+    return reference !== undefined && hasGrown ? [claimKey(reference.namespace, reference.name ?? '')] : [];
+  }
   if (resource === resources.pods) {
     const pod = change.object as Pod;
     return change.type === 'DELETED' || isTerminating(pod) ? claimNamesOf(pod).map((one) => claimKey(namespace, one)) : [];
@@ -61,7 +70,7 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   if (!hasFinalizer(claim, claimProtection)) {
     return writeOne(updateOp(storage.claims, claim, withFinalizer(claim, claimProtection)));
   }
-  if (claim.spec.volumeName) return syncBinding(claim, get(state, volumeKey(claim.spec.volumeName)), context);
+  if (claim.spec.volumeName) return syncBinding(state, claim, get(state, volumeKey(claim.spec.volumeName)), context);
   return bestVolume(state, claim, unboundVolumes(state)) === null ? provision(state, claim, context) : nothing;
 }
 
@@ -77,7 +86,7 @@ function isInUse(state: State, claim: PersistentVolumeClaim): boolean {
 
 /** For a claim that names its volume, whether a user or the binder chose it. */
 function syncBinding(
-  claim: PersistentVolumeClaim, volume: PersistentVolume | null, { nowWallMs }: ReconcileContext,
+  state: State, claim: PersistentVolumeClaim, volume: PersistentVolume | null, { nowWallMs }: ReconcileContext,
 ): Reconciliation {
   const wasBound = claim.status?.phase === 'Bound' || claim.status?.phase === 'Lost';
   const fail = (reason: string, why: string): Reconciliation => {
@@ -97,13 +106,14 @@ function syncBinding(
   const mismatch = wasBound ? null : volumeMismatch(volume, claim);
   if (mismatch !== null) return fail('VolumeMismatch', `Cannot bind to requested volume "${name}": ${mismatch}`);
   const ops = bindingOps(volume, claim, nowWallMs);
-  return ops.length > 0 ? { steps: [{ ops }] } : expand(claim, volume);
+  return ops.length > 0 ? { steps: [{ ops }] } : expand(state, claim, volume, nowWallMs);
 }
 
 /** A local volume is a directory, so expanding it only changes the recorded size. */
-function expand(claim: PersistentVolumeClaim, volume: PersistentVolume): Reconciliation {
+function expand(state: State, claim: PersistentVolumeClaim, volume: PersistentVolume, nowWallMs: number): Reconciliation {
   const size = requestedSize(claim);
   if ((compareQuantities(size, volumeSize(volume)) ?? 0) <= 0) return nothing;
+  if (isReplicatedVolume(volume)) return expandReplicatedClaim(state, claim, volume, nowWallMs);
   if (localVolumeOf(volume) === null) {
     const message = 'waiting for an external controller to expand this PVC';
     return { steps: [], notes: [noteOf(claim, 'ExternalExpanding', message)] };

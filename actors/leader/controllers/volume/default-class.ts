@@ -1,30 +1,37 @@
-// Keeps the StorageClass `local` in every cluster, so that claims work without set-up.
-// An existing class of that name is never changed, and an existing default class stays the default.
+// Keeps the StorageClasses `local` and `replicated` in every cluster, so that claims work without set-up.
+// An existing class of either name is never changed, and an existing default class stays the default.
 
 import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
+import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
 import { createOp, newborn } from '../../../../cluster/objects/objects.ts';
+import { replicatedClassName, replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
 import { classKey, localProvisioner, storage } from '../../../../cluster/objects/storage.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition } from '../controller.ts';
 import { writeOne } from '../steps.ts';
 
-const name = 'local';
-const localClassKey = classKey(name);
+const localClassKey = classKey('local');
+const classKeys: readonly string[] = [localClassKey, classKey(replicatedClassName)];
 
 export const defaultClassController: ControllerDefinition = {
   name: 'storage-class',
   component: 'storage-defaults',
-  keysOf: (_, { key }) => key === localClassKey ? [key] : [],
-  allKeys: () => [localClassKey],
-  reconcile(state, _, { newUid, nowWallMs }) {
-    if (get(state, localClassKey) !== null) return nothing;
+  keysOf: (_, { key }) => classKeys.includes(key) ? [key] : [],
+  allKeys: () => classKeys,
+  reconcile(state, key, { newUid, nowWallMs }) {
+    const isLocal = key === localClassKey, name = isLocal ? 'local' : replicatedClassName;
+    if (get(state, classKey(name)) !== null) return nothing;
+    // A new feature level changes no object, so nothing else would wake this key.
+    if (!isLocal && levelOf(state) < featureLevels.nodeHealth) return { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs };
     const annotations = { 'storageclass.kubernetes.io/is-default-class': String(defaultStorageClass(state) === null) };
     return writeOne(createOp(storage.classes, newborn({
       apiVersion: 'storage.k8s.io/v1',
       kind: 'StorageClass',
-      metadata: { name, annotations },
-      provisioner: localProvisioner,
+      metadata: { name, ...isLocal && { annotations } },
+      provisioner: isLocal ? localProvisioner : replicatedProvisioner,
       reclaimPolicy: 'Delete',
       volumeBindingMode: 'WaitForFirstConsumer',
       allowVolumeExpansion: true,

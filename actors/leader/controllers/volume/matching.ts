@@ -8,6 +8,7 @@ import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { matchesNodeSelector } from '../../../../cluster/objects/node-affinity.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
+import { storageNodes } from '../../../../cluster/objects/replicated-volume.ts';
 import {
   classKey, classNameOf, isReservedFor, selectedNodeAnnotation, storage, volumeFits, volumeSize,
 } from '../../../../cluster/objects/storage.ts';
@@ -49,7 +50,7 @@ const isWaitingClaim = ({ key, object }: Change): boolean =>
 /** Whether the change may alter which volumes a waiting claim can get. */
 export function affectsMatching({ type, key, object, previous }: Change): boolean {
   switch (splitKey(key).resource) {
-    case storage.classes: return true;
+    case storage.classes: case storageNodes: return true;
     case storage.volumes: return [object, previous ?? object].some((one) => isUnbound(one as PersistentVolume));
     case resources.nodes: return type !== 'MODIFIED' || !sameContent(object.metadata.labels, previous?.metadata.labels);
     default: return false;

@@ -3,9 +3,12 @@
 
 import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
+import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
+import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { dataAnnotation, provisionedByAnnotation } from '../../../../cluster/objects/local-data.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
+import { replicatedProvisioner } from '../../../../cluster/objects/replicated-class.ts';
 import {
   classKey, classNameOf, localDataFinalizer, localProvisioner, noProvisioner, requestedSize, selectedNodeAnnotation,
   storage, volumeProtection,
@@ -19,6 +22,7 @@ import { noteOf } from '../pod-creation.ts';
 import { warningOf, writeOne } from '../steps.ts';
 import { annotated, boundClaim, boundVolume } from './binding.ts';
 import { selectedNode } from './matching.ts';
+import { newReplicatedVolume, provisioningProblem } from './replicated/provisioning.ts';
 
 const report = (note: Note): Reconciliation => ({ steps: [], notes: [note] });
 
@@ -36,22 +40,31 @@ export function provision(state: State, claim: PersistentVolumeClaim, context: R
     // The node or its volume is gone. Dropping the annotation makes the scheduler choose again.
     return writeOne(updateOp(storage.claims, claim, { ...claim, metadata: { ...claim.metadata, annotations } }));
   }
-  const unsupported = provisioner === localProvisioner ? unsupportedFeature(claim, storageClass) : null;
+  const isReplicated = provisioner === replicatedProvisioner;
+  const unsupported = provisioner === localProvisioner || isReplicated ? unsupportedFeature(claim, storageClass) : null;
   if (unsupported !== null) {
-    return fail(`${localProvisioner} does not support ${unsupported}; remove it or use another StorageClass`);
+    return fail(`${provisioner} does not support ${unsupported}; remove it or use another StorageClass`);
   }
+  const problem = isReplicated ? provisioningProblem(state, claim, storageClass) : null;
+  if (problem !== null) return { ...fail(problem), requeueAfterMs: replicatedLimits.provisionRetryMs };
   if (node === null && volumeBindingMode === 'WaitForFirstConsumer') {
     return report(noteOf(claim, 'WaitForFirstConsumer', 'waiting for first consumer to be created before binding'));
   }
   if (provisioner === noProvisioner) return fail(`no volume of class "${className}" fits; create a PersistentVolume`);
+  if (isReplicated) {
+    const made = newReplicatedVolume(state, claim, storageClass, context);
+    return made === null ? { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs } : bindNew(claim, provisioner, made.volume, made.ops);
+  }
   if (provisioner !== localProvisioner) return delegate(claim, provisioner);
   if (node === null) return fail(`${localProvisioner} needs a class with volumeBindingMode: WaitForFirstConsumer`);
+  return bindNew(claim, provisioner, newLocalVolume(claim, storageClass, node.metadata.name, context));
+}
 
-  const volume = newLocalVolume(claim, storageClass, node.metadata.name, context);
+function bindNew(claim: PersistentVolumeClaim, provisioner: string, volume: PersistentVolume, more: readonly Op[] = []): Reconciliation {
   const bound = boundClaim(withProvisioner(claim, provisioner), volume);
   return {
     steps: [{
-      ops: [createOp(storage.volumes, volume), updateOp(storage.claims, claim, bound)],
+      ops: [createOp(storage.volumes, volume), updateOp(storage.claims, claim, bound), ...more],
       notes: [noteOf(claim, 'ProvisioningSucceeded', `Successfully provisioned volume ${volume.metadata.name}`)],
     }],
   };
@@ -70,7 +83,8 @@ function unsupportedFeature({ spec }: PersistentVolumeClaim, storageClass: Stora
   if (spec.selector !== undefined) return 'spec.selector';
   if (spec.dataSourceRef !== undefined) return 'spec.dataSource';
   if (spec.volumeAttributesClassName) return 'spec.volumeAttributesClassName';
-  if (Object.keys(storageClass.parameters ?? {}).length > 0) return 'the StorageClass field parameters';
+  const hasParameters = Object.keys(storageClass.parameters ?? {}).length > 0;
+  if (hasParameters && storageClass.provisioner === localProvisioner) return 'the StorageClass field parameters';
   return (storageClass.mountOptions ?? []).length > 0 ? 'the StorageClass field mountOptions' : null;
 }
 

@@ -8,6 +8,7 @@ import type { Change } from '../../../../cluster/objects/commands.ts';
 import { withoutAt } from '../../../../cluster/objects/fields.ts';
 import { isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { awaitsCopyDeletion, isReplicatedVolume, replicatedDataFinalizer } from '../../../../cluster/objects/replicated-class.ts';
 import {
   awaitsDataDeletion, claimKey, localDataFinalizer, localVolumeOf, storage, volumeKey, volumeProtection,
 } from '../../../../cluster/objects/storage.ts';
@@ -62,11 +63,13 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
 function withProtection(volume: PersistentVolume): PersistentVolume {
   if (isDeleting(volume)) return volume;
   const next = withFinalizer(volume, volumeProtection);
+  if (isReplicatedVolume(volume)) return withFinalizer(next, replicatedDataFinalizer);
   return localVolumeOf(volume) === null ? next : withFinalizer(next, localDataFinalizer);
 }
 
 const removeFinalizers = (volume: PersistentVolume): Reconciliation => writeOne(
   withoutFinalizer(storage.volumes, volume, localDataFinalizer)
+  ?? withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer)
   ?? withoutFinalizer(storage.volumes, volume, volumeProtection));
 
 function reclaim(state: State, volume: PersistentVolume, { nowWallMs }: ReconcileContext): Reconciliation {
@@ -74,6 +77,7 @@ function reclaim(state: State, volume: PersistentVolume, { nowWallMs }: Reconcil
   const next = withPhase(volume, failure === null ? 'Released' : 'Failed', nowWallMs, failure?.message);
   if (next !== volume) return update(volume, next, ...failure === null ? [] : [failure]);
 
+  if (awaitsCopyDeletion(volume)) return nothing;
   const local = localVolumeOf(volume);
   if (local !== null && awaitsDataDeletion(volume)) {
     if (get(state, objectKey(resources.nodes, '', local.node)) !== null) return nothing;
@@ -83,7 +87,7 @@ function reclaim(state: State, volume: PersistentVolume, { nowWallMs }: Reconcil
   }
   if (isDeleting(volume)) return removeFinalizers(volume);
   // An external provisioner deletes its own volumes.
-  const isErased = local !== null && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
+  const isErased = (local !== null || isReplicatedVolume(volume)) && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
   return isErased ? writeOne(deletion(storage.volumes, volume, { nowWallMs })) : nothing;
 }
 
@@ -91,7 +95,7 @@ function reclaimFailure(volume: PersistentVolume): Note | null {
   const policy = volume.spec.persistentVolumeReclaimPolicy;
   const advice = 'remove its data yourself, then delete the volume or clear its spec.claimRef';
   if (policy === 'Recycle') return warningOf(volume, 'VolumeFailedRecycle', `Recycle is not supported; ${advice}`);
-  const hasProvisioner = localVolumeOf(volume) !== null
+  const hasProvisioner = localVolumeOf(volume) !== null || isReplicatedVolume(volume)
     || volume.metadata.annotations?.[provisionedByAnnotation] !== undefined;
   if (policy !== 'Delete' || hasProvisioner) return null;
   return warningOf(volume, 'VolumeFailedDelete', `no provisioner can delete this volume; ${advice}`);

@@ -4,6 +4,7 @@ import { objectKey } from '../../../ids.ts';
 import { isUnused } from '../../../objects/local-data.ts';
 import { matchesNodeSelector } from '../../../objects/node-affinity.ts';
 import { controllerOf, resources } from '../../../objects/objects.ts';
+import { isReplicatedVolume } from '../../../objects/replicated-class.ts';
 import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/storage.ts';
 import type { Node } from '../../../objects/types.ts';
@@ -52,6 +53,7 @@ function planPersistentVolume(volume: PersistentVolume, context: VolumeContext):
   if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only nfs volumes support` };
   if (spec.hostPath !== undefined) return planOnHost(spec.hostPath, false);
   if (spec.local !== undefined) return planOnHost({ path: spec.local.path, type: 'Directory' }, true);
+  if (isReplicatedVolume(volume)) return { source: { kind: 'replicated', volume: name }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
   const local = localVolumeOf(volume);
   if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
   const mustExist = !isUnused(volume, context.pod, levelOf(context.state));

@@ -1,0 +1,85 @@
+// The node's side of replicated volumes: runs a worker for each volume that involves this node. In a cluster without
+// replicated claims it asks the engine once for leftovers, and writes nothing.
+
+import { splitKey } from '../../../cluster/ids.ts';
+import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import { storage } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import { featureLevels } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { isReplicatedClaim, recordOf } from '../../../cluster/state/replicated-volumes.ts';
+import type { PeerServices } from '../../services.ts';
+import type { Agent } from '../agent.ts';
+import { createCapacityReporter } from './capacity.ts';
+import type { CapacityReporter } from './capacity.ts';
+import { callEngine } from '../pod/volumes/engine-calls.ts';
+import { emptyMemory, inheritedMemory } from './view.ts';
+import type { Memory } from './view.ts';
+import { involves, startVolumeWorker } from './volume.ts';
+import type { VolumeWorker } from './volume.ts';
+
+export function createReplicatedVolumeAgent(services: PeerServices): Agent {
+  const { name: node } = services.self, hasEngine = services.host?.ports.replicatedStorage !== undefined;
+  const workers = new Map<string, VolumeWorker>();
+  let capacity: CapacityReporter | null = null;
+  let started = false;
+
+  /** A stale state may name an epoch that is over, so until it has caught up, whatever runs is left alone. */
+  function start(): void {
+    if (started || services.isStale?.() === true) return;
+    started = true;
+    for (const record of list<VolumeRecord>(services.state(), volumeRecords)) {
+      if (involves(record, node)) wake(record.metadata.name, inheritedMemory(record, node));
+    }
+    reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
+    if (!hasEngine || levelOf(services.state()) < featureLevels.nodeHealth) return;
+    callEngine(services, { call: 'list' }, (reply) => {
+      if (started && reply.ok) for (const volume of reply.volumes ?? []) wake(volume);
+    });
+  }
+
+  function wake(volume: string, memory: Memory = emptyMemory): void {
+    if (!hasEngine) return;
+    const worker = workers.get(volume)
+      ?? startVolumeWorker(services, volume, memory, { finished: () => workers.delete(volume), spaceChanged: () => capacity?.measure() });
+    workers.set(volume, worker);
+    worker.wake();
+  }
+
+  function reviewUse(claims: readonly PersistentVolumeClaim[]): void {
+    const state = services.state();
+    if (capacity !== null || levelOf(state) < featureLevels.nodeHealth) return;
+    if (state.objects.count(volumeRecords) === 0 && !claims.some((claim) => isReplicatedClaim(state, claim))) return;
+    capacity = createCapacityReporter(services);
+    capacity.measure();
+  }
+
+  return {
+    start,
+    caughtUp: start,
+    changes(_, changes) {
+      if (!started) return;
+      for (const { key, object } of changes) {
+        const { resource, name } = splitKey(key);
+        if (resource === storage.claims) reviewUse([object as PersistentVolumeClaim]);
+        else if (resource === storage.classes) reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
+        else if (resource === volumeRecords) {
+          reviewUse([]);
+          if (workers.has(name) || involves(recordOf(services.state(), name), node)) wake(name);
+        }
+      }
+    },
+    on: {
+      replicatedStorage(event) {
+        if ('changed' in event) workers.get(event.changed)?.wake();
+      },
+    },
+    stop() {
+      started = false;
+      capacity?.stop();
+      for (const worker of workers.values()) worker.stop();
+    },
+  };
+}

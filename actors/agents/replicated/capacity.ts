@@ -1,0 +1,43 @@
+// Tells the cluster whether this node can hold replicated volumes, and how much space it has for them.
+
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { createOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { storageNodeKey, storageNodes } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { startRoot } from '../../root.ts';
+import type { PeerServices } from '../../services.ts';
+import { syncMachine } from '../pod/volumes/sync-machine.ts';
+import { callEngine } from '../pod/volumes/engine-calls.ts';
+
+export interface CapacityReporter {
+  /** Measures now, and at intervals from then on. */
+  measure(): void;
+  stop(): void;
+}
+
+export function createCapacityReporter(services: PeerServices): CapacityReporter {
+  const { name } = services.self;
+  const sync = (): void => callEngine(services, { call: 'capacity' }, (reply) => report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })));
+  const actor = startRoot(syncMachine, { id: 'replicated-volumes/capacity', clock: services.clock, input: { sync } });
+
+  function report(reply: StorageReply, done: (ok: boolean) => void): void {
+    const found = reply.ok ? { problem: null, freeBytes: reply.freeBytes ?? 0 } : { problem: reply.message, freeBytes: 0 };
+    const state = services.state(), known = get<StorageNode>(state, storageNodeKey(name));
+    // The leader deletes the report of a node that it doesn't know.
+    if (get(state, objectKey(resources.nodes, '', name)) === null) return done(false);
+    if (known !== null && isCloseTo(known, found)) return done(true);
+    const op = known !== null ? updateOp(storageNodes, known, { ...known, ...found }) : createOp(storageNodes,
+      newborn({ apiVersion: 'shoal.dev/v1', kind: 'StorageNode', metadata: { name }, ...found }, { uid: services.newUid(), nowWallMs: services.wallMs() }));
+    services.submit([op], null, ({ ok }) => done(ok));
+  }
+
+  return { measure: () => actor.send({ type: 'changed' }), stop: () => actor.stop() };
+}
+
+function isCloseTo(known: StorageNode, { problem, freeBytes }: Pick<StorageNode, 'problem' | 'freeBytes'>): boolean {
+  const { sizeBytesMin, capacityChangePercent } = replicatedLimits;
+  return known.problem === problem && Math.abs(known.freeBytes - freeBytes) < Math.max(sizeBytesMin, freeBytes * capacityChangePercent / 100);
+}

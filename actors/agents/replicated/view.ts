@@ -1,0 +1,87 @@
+// What a node knows about one replicated volume: its record, what the engine runs, and what the agent remembers.
+
+import { copyOn, isOpen } from '../../../cluster/objects/replicated-volume.ts';
+import type { Attachment, AttachmentReport, Copy, CopyReport, Transfer, VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageReply, StorageStatus, StoreTarget, VolumeCommand } from '../../../cluster/ports/replicated-storage.ts';
+
+export interface View {
+  readonly node: string;
+  readonly record: VolumeRecord | null;
+  readonly status: StorageStatus;
+  readonly memory: Memory;
+}
+
+/** Lost when the peer restarts. Every entry names the session, epoch or attachment that it is about. */
+export interface Memory {
+  /** The id of the retired copy that has been deleted. */
+  readonly deleted: string | null;
+  /** `export` is null for a store that can't start. */
+  readonly problem: { readonly export: string | null; readonly missing: boolean; readonly message: string } | null;
+  readonly published: string | null;
+  readonly hashed: string | null;
+  readonly transfers: readonly Transfer[];
+  readonly compared: CopyReport['compared'];
+  /** The latest epoch for which a writer may have been started. An epoch never gets a second one. */
+  readonly writerEpoch: number;
+  readonly writer: Pick<AttachmentReport, 'epoch' | 'faults' | 'flushed'> & { readonly failedFlushes: number };
+  readonly device: DeviceMemory;
+}
+
+export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message'> {
+  readonly attachment: string;
+  /** The pods that had this attachment last, even if they are gone. */
+  readonly pods: readonly string[];
+  /** Their containers have been killed, and nothing has been mounted since. */
+  readonly isCleared: boolean;
+  /** Their containers have ended since the attachment lost its last pod. */
+  readonly isVacated: boolean;
+}
+
+/** Tasks with different keys run side by side. */
+export interface Task {
+  readonly key: string;
+  readonly command: VolumeCommand | ContainersCommand;
+  /** How the outcome changes the memory. */
+  readonly done?: (memory: Memory, reply: StorageReply) => Memory;
+}
+
+/** Waits until no container of these pods runs, and kills them if `kill` is set. */
+export interface ContainersCommand { readonly call: 'vacate'; readonly pods: readonly string[]; readonly kill: boolean }
+
+export const attachmentHere = ({ record, node }: Pick<View, 'record' | 'node'>): Attachment | null =>
+  record?.attachment?.node === node ? record.attachment : null;
+
+export const copyHere = ({ record, node }: Pick<View, 'record' | 'node'>): Copy | undefined =>
+  record === null ? undefined : copyOn(record, node);
+
+export function targetOf({ node, session, report }: Copy): StoreTarget | null {
+  return session === null || !report?.store ? null : { node, address: report.store.address, export: session.export };
+}
+
+export const emptyMemory: Memory = {
+  deleted: null, problem: null, published: null, hashed: null, transfers: [], compared: [], writerEpoch: 0,
+  writer: { epoch: 0, faults: [], flushed: 0, failedFlushes: 0 },
+  device: { attachment: '', state: 'attaching', message: '', pods: [], isCleared: false, isVacated: false },
+};
+
+/**
+ * The memory of a peer that has just started. Its last run may have begun a writer or a resync that it never
+ * reported. Their writes may still be on their way, so neither is begun again under the same name.
+ */
+export function inheritedMemory(record: VolumeRecord, node: string): Memory {
+  const own = copyOn(record, node)?.report, attachment = attachmentHere({ record, node }), seen = attachment?.report;
+  const transfers = record.primary !== node ? [] : record.copies.flatMap(({ node: target, session }): Transfer | readonly Transfer[] => {
+    if (session === null || session.resync === 'none') return [];
+    return own?.transfers.find((each) => each.node === target && each.export === session.export)
+      ?? (isOpen(record) && copyOn(record, target)?.role === 'member' ? []
+        : { node: target, export: session.export, outcome: 'failed', blame: null, message: 'the peer restarted' });
+  });
+  return {
+    ...emptyMemory, transfers, published: own?.serving ?? null, hashed: own?.hashed ?? null, compared: own?.compared ?? [],
+    writerEpoch: attachment !== null && isOpen(record) ? record.epoch : 0,
+    ...attachment && seen && {
+      writer: { epoch: seen.epoch, faults: seen.faults, flushed: seen.flushed, failedFlushes: 0 },
+      device: { ...emptyMemory.device, attachment: attachment.id, state: seen.state, message: seen.message, pods: attachment.pods },
+    },
+  };
+}

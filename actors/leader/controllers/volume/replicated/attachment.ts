@@ -1,0 +1,53 @@
+// Decides on which node a replicated volume is mounted, and for which pods. An attachment never moves: it ends, which
+// starts a new epoch, and a later review makes the next one.
+
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { VolumeFacts } from './facts.ts';
+
+export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const { attachment } = record;
+  if (attachment === null) return canGrow(record, facts) ? { ...record, sizeBytes: facts.requestedBytes } : attach(record, facts);
+  const state = attachment.report?.state;
+  const isFormatted = state === 'mounted' || (state === 'formatted' && record.formattedBytes === 0);
+  const next = isFormatted ? { ...record, formattedBytes: record.sizeBytes } : record;
+  const current = { ...attachment, pods: podsOf(attachment, facts) };
+  return { ...next, attachment: hasEnded(record, current, facts) ? null : current };
+}
+
+/** The nodes that lack the space for the requested size. */
+export const nodesTooFull = (record: VolumeRecord, facts: VolumeFacts): readonly string[] =>
+  inSyncSet(record).map(({ node }) => node).filter((node) => facts.node(node).freeBytes() < facts.requestedBytes - record.sizeBytes);
+
+const canGrow = (record: VolumeRecord, facts: VolumeFacts): boolean =>
+  facts.requestedBytes > record.sizeBytes && nodesTooFull(record, facts).length === 0;
+
+function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const users = facts.users.filter(({ isTerminating }) => !isTerminating), node = users[0]?.node;
+  if (node === undefined || facts.node(node).presence !== 'up' || facts.isDeleted) return record;
+  const serial = record.serial + 1, pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
+  return {
+    ...record, serial, attachment: { id: `a${serial}-${facts.suffix()}`, node, pods, report: null },
+    // An epoch that has had no attachment has had no writer either, so it can serve this one.
+    identical: record.identical && !isOpen(record),
+  };
+}
+
+/** Pods join only while an earlier one remains, so that the node never unmounts under a pod that it has been given. */
+function podsOf({ node, pods }: Attachment, facts: VolumeFacts): readonly string[] {
+  const here = facts.users.filter((user) => user.node === node);
+  if (!here.some(({ uid }) => pods.includes(uid))) return [];
+  return here.filter(({ uid, isTerminating }) => pods.includes(uid) || !isTerminating).map(({ uid }) => uid);
+}
+
+function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, facts: VolumeFacts): boolean {
+  if (report?.state === 'released') return true;
+  if (report?.state === 'failed') return facts.hasWaited(`${id} failed`, replicatedLimits.replaceAfterMs);
+  // The new epoch stops the node's writes, but only the end of its lease stops its reads.
+  if (pods.length > 0 || facts.isLeased(node)) return false;
+  const { presence } = facts.node(node);
+  if (presence === 'down' || presence === 'gone' || facts.isDeleted) return true;
+  // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
+  return facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs);
+}

@@ -1,0 +1,138 @@
+// The leader's controller of replicated volumes. It reviews a record whenever the record, its volume, its pods or
+// its nodes change, and writes the result if the record is still the same.
+
+import { bytesToHex } from '@noble/hashes/utils.js';
+import { newSecret } from '../../../../../cluster/api/access/keys.ts';
+import { withoutFinalizer } from '../../../../../cluster/api/verbs/deletion.ts';
+import { sameContent } from '../../../../../cluster/canonical.ts';
+import { objectKey, splitKey } from '../../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../../cluster/ids.ts';
+import type { Change } from '../../../../../cluster/objects/commands.ts';
+import { leasedVolumesOf } from '../../../../../cluster/objects/fencing.ts';
+import { deleteOp, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
+import { awaitsCopyDeletion, copySize, isReplicatedVolume, redundancyOf, replicatedDataFinalizer } from '../../../../../cluster/objects/replicated-class.ts';
+import { recordKey, storageNodeKey, storageNodes, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { claimKey, claimNamesOf, requestedSize, selectedNodeAnnotation, storage, volumeKey } from '../../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+import type { Pod } from '../../../../../cluster/objects/types.ts';
+import { isLeased } from '../../../../../cluster/state/fencing.ts';
+import { get, list } from '../../../../../cluster/state/query.ts';
+import type { State } from '../../../../../cluster/state/state.ts';
+import type { PeerServices } from '../../../../services.ts';
+import { nothing } from '../../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../../controller.ts';
+import { keysOfAll, writeOne } from '../../steps.ts';
+import { changeNotes, standingNotes } from './events.ts';
+import type { VolumeFacts } from './facts.ts';
+import { reviewVolume } from './machine.ts';
+import { candidatesFor, claimOf, nodeFacts, rebuildsOn, usersOf } from './observe.ts';
+
+export function createReplicatedVolumeController(services: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
+  /** By record, then by label: since when every review has asked for it. A new leader starts all waits again. */
+  const waits = new Map<string, ReadonlyMap<string, number>>();
+  /** By record: the standing warnings that were last given. */
+  const warned = new Map<string, readonly string[]>();
+
+  function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+    const { resource, name } = splitKey(key as ObjectKey);
+    if (resource === storageNodes) return forgetNode(state, name);
+    const record = get<VolumeRecord>(state, recordKey(name)), volume = volumeOf(state, name);
+    if (record === null) {
+      waits.delete(name);
+      warned.delete(name);
+      return releaseVolume(volume);
+    }
+    const nowMs = services.nowMs(), asked = new Map<string, number>();
+    let requeueAfterMs = Infinity;
+    const reviewAfter = (ms: number): void => { requeueAfterMs = Math.min(requeueAfterMs, ms); };
+    const facts = factsOf(state, record, context, {
+      reviewAfter,
+      hasWaited(label, ms) {
+        const sinceMs = waits.get(name)?.get(label) ?? nowMs;
+        asked.set(label, sinceMs);
+        if (nowMs < sinceMs + ms) reviewAfter(sinceMs + ms - nowMs);
+        return nowMs >= sinceMs + ms;
+      },
+    });
+    const next = reviewVolume(record, facts), subject = claimOf(state, volume) ?? volume;
+    waits.set(name, asked);
+    if (!sameContent(next, record)) {
+      // The reclaim policy may change until the very write that deletes the copies.
+      const guard = next.phase === 'deleted' && volume !== null ? [updateOp(storage.volumes, volume, volume)] : [];
+      const notes = subject === null ? [] : changeNotes(subject, record, next);
+      return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard], notes }] };
+    }
+    if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
+    const notes = subject === null || volume === null ? [] : standingNotes(subject, volume, record, facts);
+    const known = warned.get(name) ?? [];
+    warned.set(name, notes.map(({ message }) => message));
+    return { steps: [], notes: notes.filter(({ message }) => !known.includes(message)), ...requeueAfterMs < Infinity && { requeueAfterMs } };
+  }
+
+  return {
+    name: 'replicated-volumes', component: 'replicated-volume-controller', keysOf, reconcile,
+    allKeys: (state) => [
+      ...keysOfAll(state, volumeRecords), ...keysOfAll(state, storageNodes),
+      ...list<PersistentVolume>(state, storage.volumes).filter(isReplicatedVolume).map(({ metadata }) => recordKey(metadata.name)),
+    ],
+  };
+}
+
+function keysOf(state: State, { type, key, object }: Change): readonly string[] {
+  const { resource, namespace, name } = splitKey(key);
+  if (resource === volumeRecords) return [key];
+  if (resource === storage.volumes) return isReplicatedVolume(object as PersistentVolume) ? [recordKey(name)] : [];
+  if (resource === storageNodes) return [key, ...keysOfAll(state, volumeRecords)];
+  if (resource === resources.nodes && type === 'DELETED') return [storageNodeKey(name), ...keysOfAll(state, volumeRecords)];
+  if (state.objects.count(volumeRecords) === 0) return [];
+  const recordsOf = (claim: PersistentVolumeClaim | null): readonly string[] =>
+    [recordKey(claim?.spec.volumeName ?? '')].filter((each) => get(state, each) !== null);
+  switch (resource) {
+    case resources.nodes: return keysOfAll(state, volumeRecords);
+    case resources.leases: return type === 'DELETED' ? leasedVolumesOf(object).map(recordKey) : [];
+    case storage.claims: return recordsOf(object as PersistentVolumeClaim);
+    case resources.pods: return claimNamesOf(object as Pod).flatMap((claim) => recordsOf(get(state, claimKey(namespace, claim))));
+    default: return [];
+  }
+}
+
+function volumeOf(state: State, name: string): PersistentVolume | null {
+  const volume = get<PersistentVolume>(state, volumeKey(name));
+  return volume !== null && isReplicatedVolume(volume) ? volume : null;
+}
+
+/** A record whose PersistentVolume is gone keeps its copies, as a retained volume keeps its data. */
+function factsOf(
+  state: State, record: VolumeRecord, { newUid, suffix }: ReconcileContext, timing: Pick<VolumeFacts, 'hasWaited' | 'reviewAfter'>,
+): VolumeFacts {
+  const { name } = record.metadata, volume = volumeOf(state, name), claim = claimOf(state, volume);
+  const redundancy = volume === null ? '' : redundancyOf(volume);
+  return {
+    ...timing, suffix,
+    redundancy: typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,
+    requestedBytes: claim === null ? 0 : copySize(requestedSize(claim)),
+    isDeleted: volume !== null && claim === null && awaitsCopyDeletion(volume),
+    users: usersOf(state, claim),
+    selectedNode: claim?.metadata.annotations?.[selectedNodeAnnotation] ?? null,
+    node: (node) => nodeFacts(state, node),
+    candidates: () => candidatesFor(state, volume?.spec.nodeAffinity?.required),
+    isLeased: (node) => isLeased(state, name, node),
+    rebuildsOn: (node) => rebuildsOn(state, node, name),
+    newKey: () => bytesToHex(newSecret(newUid)),
+  };
+}
+
+/** The PersistentVolume doesn't wait for absent nodes. The record does, and tells them what to delete. */
+function finishDeletion(record: VolumeRecord, volume: PersistentVolume | null, facts: VolumeFacts): Reconciliation {
+  if (record.retired.length === 0) return writeOne(deleteOp(volumeRecords, record));
+  return record.retired.some(({ node }) => facts.node(node).presence === 'up') ? nothing : releaseVolume(volume);
+}
+
+const releaseVolume = (volume: PersistentVolume | null): Reconciliation =>
+  volume !== null && awaitsCopyDeletion(volume) ? writeOne(withoutFinalizer(storage.volumes, volume, replicatedDataFinalizer)) : nothing;
+
+function forgetNode(state: State, name: string): Reconciliation {
+  const report = get(state, storageNodeKey(name));
+  return report === null || get(state, objectKey(resources.nodes, '', name)) !== null ? nothing : writeOne(deleteOp(storageNodes, report));
+}

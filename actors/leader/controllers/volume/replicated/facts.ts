@@ -1,0 +1,60 @@
+// What the leader's decisions about one replicated volume rest on, besides its record.
+
+import type { Redundancy } from '../../../../../cluster/objects/replicated-class.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+
+export interface VolumeFacts {
+  readonly redundancy: Redundancy;
+  readonly requestedBytes: number;
+  /** Its claim is gone, and its reclaim policy is Delete. */
+  readonly isDeleted: boolean;
+  /** The scheduled pods that use its claim and have not ended, oldest first. */
+  readonly users: readonly { readonly uid: string; readonly node: string; readonly isTerminating: boolean }[];
+  /** The node for which the volume was provisioned. */
+  readonly selectedNode: string | null;
+  node(name: string): NodeFacts;
+  /** The nodes that the volume's topology allows, sorted by name. */
+  candidates(): readonly NodeFacts[];
+  /** Whether a pod on the node may still run under a lease, even though its object is gone. */
+  isLeased(node: string): boolean;
+  /** The background resyncs of other volumes that the node sends or receives. */
+  rebuildsOn(node: string): number;
+  /** Whether every review has asked for this label for so long. If not, there is another review when that is due. */
+  hasWaited(label: string, ms: number): boolean;
+  reviewAfter(ms: number): void;
+  newKey(): string;
+  /** Random text that is valid in a file name. */
+  suffix(): string;
+}
+
+export interface NodeFacts {
+  readonly name: string;
+  /** `restarting`: its peer has stopped in good order, and its stores still run. `gone`: it has left the cluster. */
+  readonly presence: 'up' | 'restarting' | 'down' | 'gone';
+  readonly isHandingOver: boolean;
+  readonly zone: string;
+  /** `unknown` until the node has reported. */
+  readonly engine: 'present' | 'absent' | 'unknown';
+  /** What is left once the copies that it has yet to create are there. */
+  freeBytes(): number;
+  /** The nodes that it says it can't reach. */
+  readonly cutFrom: readonly string[];
+}
+
+/** Whether a new session on this copy can be expected to work. */
+export const isUsable = ({ node, run, report, fault }: Copy, facts: VolumeFacts): boolean =>
+  facts.node(node).presence === 'up' && report?.store?.run === run && report.problem === null && fault?.waiting !== true;
+
+/** Whether a copy that has not failed is being resynced. Retrying one that has would interrupt that. */
+export const hasSoundLearner = ({ copies }: VolumeRecord): boolean =>
+  copies.some(({ role, session, fault }) => role === 'learner' && session !== null && fault === null);
+
+export const withCopies = (record: VolumeRecord, change: (copy: Copy) => Copy): VolumeRecord =>
+  ({ ...record, copies: record.copies.map(change) });
+
+/** Sorts by the first number that differs, lowest first. Ties keep their order. */
+export function rankedBy<T>(items: readonly T[], rank: (item: T) => readonly (number | boolean)[]): readonly T[] {
+  const ranked = items.map((item) => ({ item, rank: rank(item).map(Number) }));
+  ranked.sort((a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0);
+  return ranked.map(({ item }) => item);
+}

@@ -1,0 +1,52 @@
+// Resyncs copies outside the write set while writes go on. Each pass copies what changed during the previous one,
+// until little enough is left for a new epoch to copy.
+
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { copyOn, isOpen, passMark } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { sharedCheckpoint } from './epochs.ts';
+import { isUsable, withCopies } from './facts.ts';
+import type { VolumeFacts } from './facts.ts';
+import { transferTo } from './reports.ts';
+
+/** Takes in the passes that have finished. */
+export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const serial = record.serial + 1;
+  let isNamed = false;
+  const next = withCopies(record, (copy) => {
+    if (copy.role !== 'learner') return copy;
+    if (!isUsable(copy, facts)) return { ...copy, role: 'idle', session: null };
+    const transfer = transferTo(record, copy);
+    if (copy.session === null || transfer?.outcome !== 'synced') return copy;
+    const pass = copy.session.pass + 1;
+    const isReady = transfer.bytes <= replicatedLimits.checkpointBytes || pass >= replicatedLimits.learnerPassesMax || !isOpen(record);
+    isNamed ||= !isReady;
+    return { ...copy, caughtUp: passMark(copy.session), session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass) };
+  });
+  return isNamed ? { ...next, serial } : next;
+}
+
+export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const primary = copyOn(record, record.primary);
+  if (primary === undefined || !isUsable(primary, facts) || !(isOpen(record) || record.phase === 'blocked')) return record;
+  const serial = record.serial + 1;
+  const starting = record.copies.filter((copy) => copy.role === 'idle' && isUsable(copy, facts) && hasTurn(record, primary, copy, facts));
+  if (starting.length === 0) return record;
+  const next = withCopies(record, (copy) => {
+    if (!starting.includes(copy)) return copy;
+    const resync = copy.caughtUp === null ? sharedCheckpoint(primary, copy) ?? 'hashes' : 'caughtUp';
+    return { ...copy, role: 'learner', session: sessionOf(record, copy, serial, resync, 0) };
+  });
+  return { ...next, serial };
+}
+
+/** The position tells apart the sessions that one review starts. */
+const sessionOf = (record: VolumeRecord, copy: Copy, serial: number, resync: Session['resync'], pass: number): Session =>
+  ({ export: `e${record.epoch}-${serial}-${record.copies.indexOf(copy)}`, resync, pass });
+
+function hasTurn(record: VolumeRecord, primary: Copy, copy: Copy, facts: VolumeFacts): boolean {
+  if (record.phase === 'blocked') return true;
+  if ([primary, copy].every(({ node }) => facts.rebuildsOn(node) < replicatedLimits.rebuildsPerNodeMax)) return true;
+  facts.reviewAfter(replicatedLimits.turnCheckMs);
+  return false;
+}

@@ -1,0 +1,119 @@
+// The protocol of a replicated volume. Its state is the record's `phase`, so a new leader goes on where the last one
+// stopped. Each review takes at most one transition, and its result is written only if the record is unchanged.
+//
+//     blocked ⇄ fencing → syncing → marking → open ⇄ checkpointing
+//
+// From every state, a failure or a better choice of copies starts a new epoch.
+
+import { and, assign, not, setup, transition } from 'xstate';
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { copyOn, hasMark, isServing, writeSet } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, EpochPhase, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { reviewAttachment } from './attachment.ts';
+import { finishComparison, startComparison } from './comparison.ts';
+import { allowsWrites, isBroken, isImprovement, openEpoch, planEpoch, startEpoch, withCheckpoint, withNextMark } from './epochs.ts';
+import type { EpochPlan } from './epochs.ts';
+import { withCopies } from './facts.ts';
+import type { VolumeFacts } from './facts.ts';
+import { advanceLearners, startLearners } from './learners.ts';
+import { retire, reviewPlacement } from './placement.ts';
+import { absorbReports, transferTo, withFault } from './reports.ts';
+
+/** What the record should become. */
+export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  if (before.phase === 'deleted') return withoutDeparted(before, facts);
+  const steps = [absorbReports, withTimeouts, advanceLearners, reviewAttachment, reviewPlacement, withoutDeparted];
+  const record = steps.reduce((current, step) => step(current, facts), before);
+  const context = { before, record, facts, plan: planEpoch(record, facts) };
+  const [next] = transition(volumeMachine, volumeMachine.resolveState({ value: before.phase, context }), { type: 'review' });
+  return finishComparison(startLearners({ ...next.context.record, phase: next.value as EpochPhase }, facts));
+}
+
+interface Review {
+  readonly before: VolumeRecord;
+  readonly record: VolumeRecord;
+  readonly facts: VolumeFacts;
+  /** The best epoch that could start now. */
+  readonly plan: EpochPlan;
+}
+
+const step = (change: (record: VolumeRecord) => VolumeRecord) => ({ context }: { context: Review }): Partial<Review> =>
+  ({ record: change(context.record) });
+
+/** These come first in every state. */
+const interruptions = [
+  { guard: 'isDeleted', target: 'deleted', actions: 'retireCopies' },
+  { guard: 'isBrokenButWritable', target: 'fencing', actions: 'startEpoch' },
+  { guard: 'isBroken', target: 'blocked', actions: 'startEpoch' },
+] as const;
+const improvements = [
+  { guard: 'hasBetterWriteSet', target: 'fencing', actions: 'startEpoch' },
+  { guard: 'hasBetterPrimary', target: 'blocked', actions: 'startEpoch' },
+] as const;
+
+export const volumeMachine = setup({
+  types: { context: {} as Review, input: {} as Review, events: {} as { readonly type: 'review' } },
+  guards: {
+    isDeleted: ({ context: { record, facts } }) => facts.isDeleted && record.attachment === null,
+    isBroken: ({ context: { before, record, facts } }) => isBroken(before, record, facts),
+    isImprovement: ({ context: { record, plan, facts } }) => isImprovement(record, plan, facts),
+    allowsWrites: ({ context: { record, plan } }) => allowsWrites(record, plan),
+    isBrokenButWritable: and(['isBroken', 'allowsWrites']),
+    hasBetterWriteSet: and(['allowsWrites', 'isImprovement']),
+    hasBetterPrimary: and([not('allowsWrites'), 'isImprovement']),
+    allFenced: ({ context: { record } }) => writeSet(record).every(isServing),
+    allSynced: ({ context: { record } }) => writeSet(record).every((copy) => isSynced(record, copy)),
+    allMarked: ({ context: { record } }) => writeSet(record).every((copy) => hasMark(copy, record.mark)),
+    isFlushed: ({ context: { record: { attachment, epoch, mark } } }) =>
+      attachment === null || (attachment.report?.epoch === epoch && attachment.report.flushed === mark),
+    wantsCheckpoint: ({ context: { record } }) =>
+      copyOn(record, record.primary)?.report?.outgrown === record.checkpoint || record.comparison?.state === 'requested',
+  },
+  actions: {
+    startEpoch: assign(({ context: { record, plan, facts } }) => ({ record: startEpoch(record, plan, facts) })),
+    askForMarks: assign(step(withNextMark)),
+    openEpoch: assign(step(openEpoch)),
+    commitCheckpoint: assign(step((record) => startComparison(withCheckpoint(record)))),
+    retireCopies: assign(step((record) => ({ ...retire(record, record.copies), primary: null, key: '' }))),
+  },
+}).createMachine({
+  id: 'replicated-volume',
+  context: ({ input }) => input,
+  initial: 'blocked',
+  states: {
+    blocked: { on: { review: [...interruptions, ...improvements] } },
+    fencing: { on: { review: [...interruptions, { guard: 'allFenced', target: 'syncing' }] } },
+    syncing: { on: { review: [...interruptions, { guard: 'allSynced', target: 'marking', actions: 'askForMarks' }] } },
+    marking: { on: { review: [...interruptions, { guard: 'allMarked', target: 'open', actions: 'openEpoch' }] } },
+    open: {
+      on: { review: [...interruptions, ...improvements, { guard: 'wantsCheckpoint', target: 'checkpointing', actions: 'askForMarks' }] },
+    },
+    // The writer is flushed only after every member has its mark. A new epoch makes the checkpoint void.
+    checkpointing: {
+      on: {
+        review: [...interruptions, ...improvements, { guard: and(['allMarked', 'isFlushed']), target: 'open', actions: 'commitCheckpoint' }],
+      },
+    },
+    deleted: {},
+  },
+});
+
+const isSynced = (record: VolumeRecord, copy: Copy): boolean =>
+  copy.session?.resync === 'none' || transferTo(record, copy)?.outcome === 'synced';
+
+/** Sets aside the members for which a step has waited too long. */
+function withTimeouts(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const { phase, epoch, mark } = record, members = writeSet(record);
+  if (phase === 'open' || phase === 'syncing') return record;
+  const late = members.filter((copy) => phase === 'fencing' || phase === 'blocked' ? !isServing(copy) : !hasMark(copy, mark));
+  const isCheckpoint = phase === 'checkpointing';
+  // Writes matter more than a checkpoint.
+  if (late.length === 0 || (isCheckpoint && members.length - late.length < record.requiredCopies)) return record;
+  const timeoutMs = isCheckpoint ? replicatedLimits.checkpointTimeoutMs : replicatedLimits.stepTimeoutMs;
+  if (!facts.hasWaited(`${phase} ${epoch} ${mark}`, timeoutMs)) return record;
+  return withCopies(record, (copy) => late.includes(copy) ? withFault(copy, `its node did not respond within ${timeoutMs / 1000} s`) : copy);
+}
+
+/** A node that has left the cluster keeps the files that it had yet to delete. */
+const withoutDeparted = (record: VolumeRecord, facts: VolumeFacts): VolumeRecord =>
+  ({ ...record, retired: record.retired.filter(({ node }) => facts.node(node).presence !== 'gone') });

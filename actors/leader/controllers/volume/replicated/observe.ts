@@ -1,0 +1,68 @@
+// Reads the facts about replicated volumes and their nodes from the state.
+
+import { objectKey } from '../../../../../cluster/ids.ts';
+import { conditionOf } from '../../../../../cluster/objects/conditions.ts';
+import { matchesNodeSelector } from '../../../../../cluster/objects/node-affinity.ts';
+import { owningPeer, zoneLabel } from '../../../../../cluster/objects/node-network.ts';
+import { resources } from '../../../../../cluster/objects/objects.ts';
+import { restartAnnotation } from '../../../../../cluster/objects/outages.ts';
+import { reportOf } from '../../../../../cluster/objects/path-report.ts';
+import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
+import { isEnded, isTerminating } from '../../../../../cluster/objects/pod-state.ts';
+import { isHandingOver } from '../../../../../cluster/objects/replicated-class.ts';
+import { storageNodeKey, volumeRecords } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { claimKey, claimNamesOf } from '../../../../../cluster/objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/storage.ts';
+import type { Node, Pod } from '../../../../../cluster/objects/types.ts';
+import { get, list } from '../../../../../cluster/state/query.ts';
+import type { State } from '../../../../../cluster/state/state.ts';
+import { rankedBy } from './facts.ts';
+import type { NodeFacts, VolumeFacts } from './facts.ts';
+
+export function nodeFacts(state: State, name: string): NodeFacts {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name)), report = get<StorageNode>(state, storageNodeKey(name));
+  const promisedBytes = (): number => list<VolumeRecord>(state, volumeRecords)
+    .filter(({ copies }) => copies.some((copy) => copy.node === name && copy.run === null))
+    .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const paths = node === null ? [] : reportOf(node)?.paths ?? [];
+  return {
+    name, presence: presenceOf(node), isHandingOver: node !== null && isHandingOver(node),
+    zone: node?.metadata.labels?.[zoneLabel] ?? '',
+    engine: report === null ? 'unknown' : report.problem === null ? 'present' : 'absent',
+    freeBytes: () => (report?.freeBytes ?? 0) - promisedBytes(),
+    cutFrom: paths.filter(({ fault }) => fault === 'Unreachable').map((path) => path.node),
+  };
+}
+
+/** A peer whose node fails a check, such as that of its container runtime, still looks after its stores. */
+function presenceOf(node: Node | null): NodeFacts['presence'] {
+  if (node === null) return 'gone';
+  const ready = conditionOf(node.status?.conditions, 'Ready');
+  if (ready?.status === 'False' && ready.message?.includes('node is shutting down')) return 'down';
+  const notice = node.metadata.annotations?.[restartAnnotation];
+  if (notice === 'stopped') return 'restarting';
+  return ready === null || ready.status === 'Unknown' ? 'down' : 'up';
+}
+
+export const candidatesFor = (state: State, topology: NodeSelector | undefined): readonly NodeFacts[] =>
+  list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null && matchesNodeSelector(topology, node))
+    .map(({ metadata }) => nodeFacts(state, metadata.name));
+
+export function claimOf(state: State, volume: PersistentVolume | null): PersistentVolumeClaim | null {
+  const { namespace, name = '', uid } = volume?.spec.claimRef ?? {};
+  const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+  return claim !== null && claim.metadata.uid === uid && claim.spec.volumeName === volume?.metadata.name ? claim : null;
+}
+
+export function usersOf(state: State, claim: PersistentVolumeClaim | null): VolumeFacts['users'] {
+  if (claim === null) return [];
+  const pods = list<Pod>(state, resources.pods, claim.metadata.namespace)
+    .filter((pod) => pod.spec.nodeName && !isEnded(pod) && claimNamesOf(pod).includes(claim.metadata.name));
+  return rankedBy(pods, ({ metadata }) => [Date.parse(metadata.creationTimestamp)])
+    .map((pod) => ({ uid: pod.metadata.uid, node: pod.spec.nodeName ?? '', isTerminating: isTerminating(pod) }));
+}
+
+export const rebuildsOn = (state: State, node: string, except: string): number =>
+  list<VolumeRecord>(state, volumeRecords).filter(({ metadata }) => metadata.name !== except).flatMap(({ copies, primary }) =>
+    copies.filter((copy) => copy.role === 'learner' && copy.session !== null && (copy.node === node || primary === node))).length;

@@ -1,0 +1,87 @@
+// Decides which nodes hold a volume's copies. It only ever removes a copy that is not in sync, and only while a copy
+// that is in sync is at hand.
+
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/replicated-volume.ts';
+import { isUsable, rankedBy } from './facts.ts';
+import type { NodeFacts, VolumeFacts } from './facts.ts';
+
+export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  let record = withRedundancy(given, facts);
+  const lost = record.copies.filter((copy) => isLost(copy, facts));
+  const isBlank = record.checkpoint === 0;
+  if (!isBlank && !inSyncSet(record).some((copy) => isUsable(copy, facts))) return record;
+  record = retire(record, record.copies.filter((copy) => isDispensable(record, copy, lost.includes(copy), facts)));
+  const staying = record.copies.filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver).map(({ node }) => node);
+  while (staying.length < record.wantedCopies) {
+    const node = bestNode(record, staying, facts);
+    if (node === undefined) break;
+    staying.push(node.name);
+    record = withNewCopy(record, node.name, isBlank, facts);
+  }
+  return record;
+}
+
+export function retire(record: VolumeRecord, copies: readonly Copy[]): VolumeRecord {
+  return {
+    ...record, copies: record.copies.filter((copy) => !copies.includes(copy)),
+    retired: [...record.retired, ...copies.map(({ node, id }) => ({ node, id }))],
+  };
+}
+
+/** A new volume may start with fewer copies than its minimum, if the cluster has no more nodes that could hold one. */
+export const initialRequirement = (minCopies: number, candidates: readonly NodeFacts[]): number =>
+  Math.max(1, Math.min(minCopies, candidates.filter(({ engine }) => engine !== 'absent').length));
+
+export const hasRoom = (node: NodeFacts, sizeBytes: number): boolean =>
+  node.presence === 'up' && node.engine === 'present' && !node.isHandingOver && node.freeBytes() >= sizeBytes;
+
+function withRedundancy(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const { copies, minCopies } = facts.redundancy;
+  const requiredCopies = record.checkpoint === 0 ? initialRequirement(minCopies, facts.candidates())
+    : Math.min(minCopies, Math.max(record.requiredCopies, isOpen(record) ? inSyncSet(record).length : 0));
+  return { ...record, wantedCopies: copies, requiredCopies };
+}
+
+function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
+  const { presence } = facts.node(node);
+  if (presence === 'gone' || report?.problem?.missing === true || (fault?.count ?? 0) >= replicatedLimits.faultsMax) return true;
+  const isAway = presence !== 'up' || report === null || report.problem !== null;
+  return isAway && facts.hasWaited(`${id} away`, replicatedLimits.rebuildAfterMs);
+}
+
+function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: VolumeFacts): boolean {
+  const { presence, isHandingOver } = facts.node(copy.node);
+  const isEmpty = record.checkpoint === 0;
+  if (copy.role === 'member' || (copy.inSync && !isEmpty)) return false;
+  if (presence === 'gone' || copy.report?.problem?.missing === true) return true;
+  if (copy.run === null && (presence === 'down' || copy.report?.problem)) {
+    return facts.hasWaited(`${copy.id} not created`, replicatedLimits.createTimeoutMs);
+  }
+  if (!isOpen(record)) return false;
+  const inSync = inSyncSet(record);
+  const counted = lost || isHandingOver ? inSync : inSync.filter(({ node }) => !facts.node(node).isHandingOver);
+  return counted.length >= record.wantedCopies;
+}
+
+/** The pod's node first, so that it reads locally. Then an unused zone, and then the most free space. */
+function bestNode(record: VolumeRecord, staying: readonly string[], facts: VolumeFacts): NodeFacts | undefined {
+  const others = staying.map((name) => facts.node(name));
+  const home = record.attachment?.node ?? facts.selectedNode;
+  const possible = facts.candidates().filter((node) => copyOn(record, node.name) === undefined
+    && !record.retired.some((copy) => copy.node === node.name) && hasRoom(node, record.sizeBytes)
+    && !others.some((other) => other.presence === 'up' && (other.cutFrom.includes(node.name) || node.cutFrom.includes(other.name))));
+  return rankedBy(possible, (node) =>
+    [others.filter(({ zone }) => zone === node.zone).length, node.name !== home, -node.freeBytes()])[0];
+}
+
+/** Until a writer has run, an empty copy holds all that was ever written. */
+function withNewCopy(record: VolumeRecord, node: string, inSync: boolean, facts: VolumeFacts): VolumeRecord {
+  const serial = record.serial + 1;
+  const copy: Copy = {
+    node, id: `${serial}-${facts.suffix()}`, inSync, role: 'idle', session: null, run: null, restarted: false, base: null,
+    lastMark: 0, caughtUp: null, fault: null, report: null,
+  };
+  return { ...record, serial, copies: [...record.copies, copy] };
+}

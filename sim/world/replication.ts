@@ -1,0 +1,119 @@
+// Connects the simulated engines of replicated volumes to each other, to their checks and to their faults.
+
+import { splitKey } from '../../cluster/ids.ts';
+import type { PeerId } from '../../cluster/ids.ts';
+import type { Change } from '../../cluster/objects/commands.ts';
+import { volumeRecords } from '../../cluster/objects/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../cluster/objects/replicated-volume.ts';
+import { createRandom, hash32 } from '../../cluster/random.ts';
+import { list } from '../../cluster/state/query.ts';
+import type { State } from '../../cluster/state/state.ts';
+import type { Report } from '../check/oracle.ts';
+import { createReplicationCheck } from '../check/storage/replicated.ts';
+import type { StorageFault } from '../faults/storage.ts';
+import type { SimHost } from '../ports/containers.ts';
+import type { SimScheduler } from '../ports/heap.ts';
+import { createSimEngine } from '../ports/replicated/engine.ts';
+import type { SimEngine } from '../ports/replicated/engine.ts';
+import type { StorageFabric } from '../ports/replicated/network.ts';
+import type { CopyFile } from '../ports/replicated/store.ts';
+
+export interface SimReplication {
+  /** The engine of a new machine, which replaces any of the same name. */
+  engineFor(name: string, id: PeerId, machine: () => { readonly hostIP: string; readonly host: SimHost }): SimEngine;
+  /** Pods write to the volumes that are mounted from now on, until then. They are idle by default. */
+  writeUntil(untilMs: number): void;
+  acknowledged(volume: string): number;
+  committed(changes: readonly Change[]): void;
+  /** Returns a function that ends the fault. */
+  harm(engine: SimEngine, fault: StorageFault): () => void;
+}
+
+export interface ReplicationWorld {
+  readonly seed: number;
+  readonly scheduler: SimScheduler;
+  readonly report: Report;
+  passes(from: PeerId, to: PeerId): boolean;
+  /** The committed state. */
+  state(): State;
+}
+
+export function createReplication({ seed, scheduler, report, passes, state }: ReplicationWorld): SimReplication {
+  const nodes = new Map<string, { readonly id: PeerId; readonly engine: SimEngine }>();
+  const fileOf = (volume: string, { node, id }: Copy): CopyFile | undefined => nodes.get(node)?.engine.files.get(`${volume}/${id}`);
+  const check = createReplicationCheck(report, fileOf), random = createRandom(hash32(seed, 0x7265706c));
+  /** The faults that wait for a volume to reach a step. */
+  const lurking = new Set<(record: VolumeRecord) => void>();
+  let writeUntilMs = 0;
+  const fabric: StorageFabric = {
+    random, nowMs: scheduler.nowMs,
+    later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
+    host: (name) => nodes.get(name)?.engine,
+    passes(from, to) {
+      const a = nodes.get(from)?.id, b = nodes.get(to)?.id;
+      return a !== undefined && b !== undefined && passes(a, b) && passes(b, a);
+    },
+  };
+
+  function strike(engine: SimEngine, { harm }: StorageFault): () => void {
+    switch (harm) {
+      case 'store': case 'writer': case 'front': engine.kill(harm); break;
+      case 'reset': engine.powerOff(); break;
+      case 'reset-all': for (const node of nodes.values()) node.engine.powerOff(); break;
+      case 'lost-copy': loseCopies(engine); break;
+      default:
+        engine.faults[harm] += 1;
+        return () => { engine.faults[harm] -= 1; };
+    }
+    return () => {};
+  }
+
+  /** Only copies that can be spared, whichever epoch opens next. */
+  function loseCopies(engine: SimEngine): void {
+    for (const { metadata: { name }, copies } of list<VolumeRecord>(state(), volumeRecords)) {
+      const own = copies.find(({ node }) => node === engine.name);
+      if (own === undefined || copies.filter((copy) => copy !== own && copy.inSync && fileOf(name, copy) !== undefined).length < 2) continue;
+      engine.kill('store', name);
+      engine.files.delete(`${name}/${own.id}`);
+    }
+  }
+
+  return {
+    acknowledged: check.acknowledged,
+    writeUntil(untilMs) { writeUntilMs = untilMs; },
+    engineFor(name, id, machine) {
+      const engine = createSimEngine({
+        name, fabric, hostIP: () => machine().hostIP,
+        runs: (uid) => machine().host.inspect().containers.some((each) => each.pod.uid === uid && each.state === 'running'),
+        pauseMs: () => scheduler.nowMs() >= writeUntilMs ? null : random.chance(1, 2) ? random.between(5, 100) : random.between(100, 2_000),
+        witness: (volume, attachment) => check.witness(name, volume, attachment),
+        deletes: (volume, copy) => check.deletes(state(), name, volume, copy),
+      });
+      nodes.set(name, { id, engine });
+      return engine;
+    },
+    committed(changes) {
+      check.committed(changes);
+      if (lurking.size === 0) return;
+      for (const { key, object } of changes) {
+        if (splitKey(key).resource === volumeRecords) for (const notice of lurking) notice(object as VolumeRecord);
+      }
+    },
+    harm(engine, fault) {
+      if (fault.during === undefined) return strike(engine, fault);
+      let end = (): void => {}, isOver = false;
+      const notice = ({ phase, copies, checkpoint }: VolumeRecord): void => {
+        const isDue = fault.during === 'learning' ? copies.some(({ role }) => role === 'learner') : phase === fault.during;
+        if (!isDue || checkpoint === 0) return;
+        lurking.delete(notice);
+        fabric.later(random.between(0, 60), () => { if (!isOver) end = strike(engine, fault); });
+      };
+      lurking.add(notice);
+      return () => {
+        isOver = true;
+        lurking.delete(notice);
+        end();
+      };
+    },
+  };
+}
