@@ -37,6 +37,7 @@ export type RuntimeResult =
         readonly containers: readonly ContainerFact[] };
       readonly usage?: RuntimeUsage;
       readonly images?: readonly ImageFact[];
+      readonly warning?: string;
     }
   | { readonly ok: false; readonly failure: RuntimeFailure };
 

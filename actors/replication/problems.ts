@@ -7,12 +7,13 @@ import type { DuplicateMember } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { claimProblems } from './claim-problems.ts';
 import { addressProblems } from './address-problems.ts';
+import { imageProblems } from './image-problems.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 
 export interface Problem {
   readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
-    | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
+    | 'ImageShortOfCopies' | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
   readonly message: string;
 }
 
@@ -26,6 +27,7 @@ export function problemsOf(
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
     ...claimProblems(state),
+    ...imageProblems(state),
     ...ofRuntimes(state, sorted),
   ];
 }

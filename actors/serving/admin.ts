@@ -12,6 +12,7 @@ import type { Core } from '../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
 import { rotateTokenKeys } from './rotation.ts';
+import { lastImageCopyOn } from '../replication/image-problems.ts';
 import type { PeerStatus } from '../replication/status.ts';
 import { setUpgradeMode } from './upgrade.ts';
 import { backupResponse } from './backup.ts';
@@ -45,7 +46,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       return failure(503, 'ServiceUnavailable',
         `no leader; unreachable voters: ${hooks.unreachable().join(', ') || 'none known'}`);
     }
-    const obstacle = hooks.obstacle(member.id);
+    const obstacle = hooks.obstacle(member.id) ?? lastImageCopyOn(core.state, wanted);
     if (obstacle !== null) return failure(409, 'Conflict', `${wanted} cannot leave: ${obstacle}`);
     hooks.remove(member.id);
     return json({ message: `${wanted} leaves the cluster` }, 202);

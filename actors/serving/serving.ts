@@ -224,6 +224,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
         const refusal = forwarding.open(incoming.id, asked.user.name, result.forward);
         return refusal === null ? streams(incoming.id) : respond(incoming.id, refusal);
       }
+      case 'image-transfer':
+        if (core.ports.clients.transfer === undefined) return respond(incoming.id, failure(501, 'NotImplemented', 'this peer stores no images'));
+        streams(incoming.id);
+        return core.ports.clients.transfer(incoming.id, result.transfer);
       case 'kubelet':
         if (parts.pages === undefined) return respond(incoming.id, failure(404, 'NotFound', 'this peer has no kubelet'));
         return parts.pages.get(result.node, result.path, (response) => respond(incoming.id, response));

@@ -21,6 +21,8 @@ import type { Conversions } from './custom/conversion.ts';
 import { withDeprecation } from './output/deprecation.ts';
 import { discoveryPage } from './discovery/discovery.ts';
 import { evict } from './verbs/eviction.ts';
+import { imageRequest, isBetweenNodes } from './verbs/images.ts';
+import { imageApi } from '../protocol/image-store.ts';
 import { podLogs } from './verbs/logs.ts';
 import { openapiPage } from './discovery/openapi/page.ts';
 import { inForm, negotiate, plainJson, respond, warnedResponse } from './output/output.ts';
@@ -50,6 +52,7 @@ import { kubeletPortPage } from './verbs/kubelet-pages.ts';
  * depends on nothing, for `apply` decides.
  */
 export function freshness(request: ApiRequest, state: State): Freshness {
+  if (isBetweenNodes(request.path)) return { type: 'local' };
   const query = parseQuery(request.query);
   if (aggregatedAt(request.path, state) !== null) {
     const settles = isRead(request) && !isProblem(query) && (query.get('resourceVersion') ?? '') !== '';
@@ -122,6 +125,7 @@ function answer(
   if (isProblem(query)) return query;
   const request = permitted(sent, query, state);
   if (isProblem(request)) return request;
+  if (request.path.startsWith(imageApi)) return imageRequest({ request, query, state, context });
   const elsewhere = proxied(request, query, state);
   if (elsewhere !== null) return elsewhere;
   const registry = registryOf(state), found = route(request.path, registry);

@@ -3,6 +3,7 @@
 import type { RequestId } from '../ids.ts';
 import type { ApiRequest, ApiResponse, Slices, StreamsRequest } from '../protocol/request.ts';
 import type { ForwardRequest } from '../protocol/forward.ts';
+import type { ImageTransfer } from '../protocol/image-store.ts';
 import type { FlowChannel, FlowEnd, FlowInput } from '../flow.ts';
 
 /**
@@ -26,6 +27,8 @@ export interface ClientsPort {
   upgrade(id: RequestId, streams: StreamsRequest): void;
   /** Instead of any other answer: connects the client to a backend. `request-closed` follows, with the status. */
   forward?(id: RequestId, request: ForwardRequest): void;
+  /** Like `forward`, for the image store. */
+  transfer?(id: RequestId, transfer: ImageTransfer): void;
   /** Closes this request's connection once its requests are answered, so that the client connects anew. */
   dismiss?(id: RequestId): void;
   /** Ends a stream that is not whole, so that its client can tell. */

@@ -207,6 +207,8 @@ export type ContainersEvent =
       readonly list?: { readonly sandboxes: readonly SandboxFact[];
         readonly containers: readonly ContainerFact[] };
       readonly images?: readonly ImageFact[];
+      /** For a pull that succeeded without its registry: what the pod's owner should know. */
+      readonly warning?: string;
       readonly usage?: RuntimeUsage }
   | { readonly type: 'runtime-failed'; readonly op: string; readonly failure: RuntimeFailure }
   /** A container started, exited or went away; may be repeated; may be missed (then `list` tells). */

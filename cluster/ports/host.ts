@@ -3,6 +3,7 @@
 
 import type { DnsEvent, DnsPort } from './dns.ts';
 import type { FloatingIpPort, FloatingIpReply } from './floating-ip.ts';
+import type { ImageStoreEvent, ImageStorePort } from './image-store.ts';
 import type { PathsPort, PathsReply } from './paths.ts';
 import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
@@ -21,6 +22,7 @@ export interface HostContract<Port, Event> {
 export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly floatingIp: HostContract<FloatingIpPort, FloatingIpReply>;
+  readonly imageStore: HostContract<ImageStorePort, ImageStoreEvent>;
   readonly paths: HostContract<PathsPort, PathsReply>;
   readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;

@@ -9,6 +9,7 @@ import type { NodeName, ObjectKey, RequestId, Revision } from '../ids.ts';
 import type { Change, Op, Outcome } from '../objects/commands.ts';
 import type { UsageFound, UsageWanted } from '../usage.ts';
 import type { ForwardRequest } from './forward.ts';
+import type { ImageTransfer } from './image-store.ts';
 import type { Address, Answers, Callout } from './call.ts';
 import type { Problem } from './status.ts';
 import type { KubeObject } from '../objects/types.ts';
@@ -141,6 +142,7 @@ type Result =
   | { readonly type: 'streams'; readonly streams: StreamsRequest }
   | { readonly type: 'proxy'; readonly proxy: ProxyRequest }
   | { readonly type: 'forward'; readonly forward: ForwardRequest }
+  | { readonly type: 'image-transfer'; readonly transfer: ImageTransfer }
   /** Fetch a page of metrics or statistics from this node's kubelet. */
   | { readonly type: 'kubelet'; readonly node: string; readonly path: string }
   /** Find out what these nodes use; what is found by then is rendered. */

@@ -3,7 +3,7 @@
 import { eraseParts } from '../host/ownership.ts';
 
 export function eraseSecrets(dir: string): void {
-  eraseParts(dir, ['secrets']);
+  eraseParts(dir, ['secrets', 'images']);
 }
 
 /** A machine that joins again must be a new peer, or copies of its old key and kubeconfig would work again. */

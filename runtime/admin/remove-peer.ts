@@ -19,7 +19,7 @@ export async function removePeer(dir: string, deleteVolumes: boolean, report: (l
     const mounted = (await mountsWithin(folder)).find((path) => path !== folder);
     if (mounted !== undefined) throw new Error(`${mounted} is still mounted; unmount it and try again`);
   }
-  const kept = eraseParts(dir, [...data, 'secrets', 'process', 'settings', 'identity']);
+  const kept = eraseParts(dir, [...data, 'secrets', 'images', 'process', 'settings', 'identity']);
   for (const path of kept) if (basename(path) !== 'lost+found') report(`Kept ${path}, which is not the peer's.`);
   const volumes = join(dir, 'volumes');
   if (!deleteVolumes && existsSync(volumes) && readdirSync(volumes).length > 0) report(`Kept the persistent volumes in ${volumes}.`);

@@ -10,7 +10,7 @@ import type { CriClient } from './containerd/client.ts';
 import { Containers } from './containerd/containers.ts';
 import { ExecProcesses } from './containerd/exec-processes.ts';
 import { beginFlow } from './containerd/flows.ts';
-import { containerdImages, findImage } from './containerd/images.ts';
+import { containerdImages } from './containerd/images.ts';
 import { LogFiles } from './containerd/log-files.ts';
 import { Sandboxes } from './containerd/sandboxes.ts';
 import type { SandboxOptions } from './containerd/sandboxes.ts';
@@ -21,13 +21,16 @@ import { messageOf } from './shared/errors.ts';
 import { createEnginePort } from './shared/engine-port.ts';
 import type { Done } from './shared/engine-port.ts';
 import { createFlowTable } from '../streams/flows/table.ts';
-import { pullAndRecord, removableImages, removeImage } from './images/own-images.ts';
+import { removableImages, removeImage } from './images/own-images.ts';
+import { podImages } from './images/pod-images.ts';
+import type { ClusterImages } from './images/pod-images.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
 import { openPulledImages } from './images/pulled-images.ts';
 
 export interface ContainerdOptions extends SandboxOptions {
   /** Default: /run/containerd/containerd.sock. */
   readonly socket?: string | undefined;
+  readonly images?: ClusterImages | undefined;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -45,6 +48,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
   const containers = new Containers(cri, owner, sandboxes, logs);
   const parts = { cri, logs, sandboxes, containers, execs: new ExecProcesses() };
   const images = { store: containerdImages(cri), pulled: openPulledImages(dir) };
+  const ofPods = podImages(images, dir, options.images);
   const starts = new Set<Promise<unknown>>();
   const closing = new AbortController();
   const deliver = (event: ContainersEvent): void => {
@@ -53,8 +57,8 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
 
   async function perform(call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
     switch (call.call) {
-      case 'pull': return { value: await pullAndRecord(images, call.image, call.credentials, signal) };
-      case 'image': return { value: (await findImage(cri, call.image))?.id ?? '' };
+      case 'pull': return ofPods.pull(call.image, call.credentials, signal);
+      case 'image': return { value: await ofPods.find(call.image) };
       case 'list-images': return { value: '', images: await removableImages(images) };
       case 'remove-image': return removeImage(images, call.id).then(() => ({ value: call.id }));
       case 'create-sandbox': return sandboxes.create(call.sandbox).then((sandbox) => ({ value: sandbox.id, sandbox }));
@@ -62,7 +66,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
       case 'remove-sandbox': return sandboxes.remove(call.id).then(() => ({ value: call.id }));
       case 'create-container':
         images.pulled.used(call.container.image);
-        return { value: await containers.create(call.container) };
+        return { value: await containers.create(call.container, ofPods.local(call.container.image)) };
       case 'start-container': {
         const start = containers.start(call.id).finally(() => starts.delete(start));
         starts.add(start);

@@ -17,6 +17,7 @@ import { containerdPrefix, usesContainerd } from './choice.ts';
 import { label } from './shared/labels.ts';
 import { atLevel } from '../host/logging.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
+import type { ClusterImages } from './images/pod-images.ts';
 import { hostCgroups } from './shared/host-cgroups.ts';
 
 export interface ContainersOptions {
@@ -30,6 +31,8 @@ export interface ContainersOptions {
   readonly owner: string;
   readonly hostIP: string;
   readonly podNetwork?: Pick<Traffic, 'openBridge' | 'reachesPods'>;
+  /** Without it, images come only from registries. */
+  readonly images?: ClusterImages;
   readonly deliver: (event: ContainersEvent) => void;
   readonly log: (line: string) => void;
 }
@@ -81,7 +84,7 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
   }
   const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
   if (version !== null) log(`containers run in containerd ${version}`);
-  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null });
+  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null, images: options.images });
   async function uninstall(): Promise<void> {
     const { removeLeftovers } = await import('./containerd/leftovers.ts');
     await removeLeftovers(socket, () => false);
@@ -116,7 +119,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
-    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods });
+    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images: options.images });
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode()), dir), engine });
   }
   if (choice === 'docker') {

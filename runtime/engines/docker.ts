@@ -16,7 +16,7 @@ import { messageOf, statusOf } from './shared/errors.ts';
 import { label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
-import { dockerImages, imageId, load, repoDigestsOf } from './docker/images.ts';
+import { dockerImages, load, repoDigestsOf } from './docker/images.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
 import { ConfigProblem } from './shared/non-root.ts';
@@ -33,7 +33,9 @@ import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
 import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 import { allowedScore } from '../host/oom-score.ts';
 import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/cgroup-values.ts';
-import { pullAndRecord, removableImages, removeImage } from './images/own-images.ts';
+import { removableImages, removeImage } from './images/own-images.ts';
+import { podImages } from './images/pod-images.ts';
+import type { ClusterImages, PodImages } from './images/pod-images.ts';
 import { openPulledImages } from './images/pulled-images.ts';
 import { createEnginePort } from './shared/engine-port.ts';
 import type { Done } from './shared/engine-port.ts';
@@ -55,6 +57,7 @@ export interface DockerOptions {
   readonly network?: SandboxNetwork | null;
   /** False if this process can't connect to pod addresses, as with Docker Desktop. */
   readonly reachesPods?: boolean;
+  readonly images?: ClusterImages | undefined;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -80,9 +83,8 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
   const { owner, hostIP, network = null } = options;
-  const machine: Machine = {
-    docker, owner, hostIP, messages, network, store: dockerImages(docker), pulled: openPulledImages(options.dir),
-  };
+  const own = { store: dockerImages(docker), pulled: openPulledImages(options.dir) };
+  const machine: Machine = { docker, owner, hostIP, messages, network, ...own, images: podImages(own, options.dir, options.images) };
   const watch = watchEngine(machine, (event) => {
     if (event.type === 'runtime-health') forgetFeatures(docker);
     options.deliver(event);
@@ -98,7 +100,7 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   return {
     ...port,
     name: 'docker',
-    files: engineFiles(docker, options.owner),
+    files: engineFiles(docker, options.owner, (image) => machine.images.local(image).name),
     async close() {
       closed = true;
       closeStreams();
@@ -117,14 +119,15 @@ interface Machine extends OwnImages {
   readonly owner: string;
   readonly hostIP: string;
   readonly messages: Messages;
+  readonly images: PodImages;
   readonly network: SandboxNetwork | null;
 }
 
 async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
   const { docker } = machine;
   switch (call.call) {
-    case 'pull': return { value: await pullAndRecord(machine, call.image, call.credentials, signal) };
-    case 'image': return { value: await imageId(docker, call.image) };
+    case 'pull': return machine.images.pull(call.image, call.credentials, signal);
+    case 'image': return { value: await machine.images.find(call.image) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
     case 'start-container': return start(machine, call.id);
@@ -148,19 +151,20 @@ async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done>
   return { value: sandbox.id, sandbox };
 }
 
-async function createContainer({ docker, owner, messages, pulled }: Machine, spec: ContainerSpec): Promise<Done> {
+async function createContainer({ docker, owner, messages, pulled, images }: Machine, spec: ContainerSpec): Promise<Done> {
+  const local = images.local(spec.image);
   const shared = `container:${spec.sandbox}`, name = containerName(spec.name, spec.pod, spec.attempt);
   const message = await messages.mount(name, spec);
   const mounts = [...spec.mounts ?? [], ...message === null ? [] : [
     { source: message.Source, target: message.Target, readOnly: false, relabel: true } as const,
   ]];
-  const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, spec.image)]);
-  const { user, ...confined } = await confinement(docker, spec);
+  const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, local.name)]);
+  const { user, ...confined } = await confinement(docker, { ...spec, image: local.name });
   const sandbox = spec.usesSandboxHandler ? await docker.getContainer(spec.sandbox).inspect() : null;
   pulled.used(spec.image);
   const container = await createOrAdopt(docker, {
     name,
-    Image: spec.image,
+    Image: local.name,
     ...spec.command.length > 0 ? { Entrypoint: [...spec.command] } : {},
     ...spec.args.length > 0 ? { Cmd: [...spec.args] } : spec.command.length > 0 ? { Cmd: [] } : {},
     ...spec.workingDir === '' ? {} : { WorkingDir: spec.workingDir },
@@ -172,7 +176,7 @@ async function createContainer({ docker, owner, messages, pulled }: Machine, spe
       ...podLabels(owner, 'container', spec.pod, spec.attempt),
       [label.container]: spec.name, [label.sandbox]: spec.sandbox, [label.image]: spec.image,
       // A container inherits its image's labels, so this one is set even if it is empty.
-      [label.imageRef]: imageRef(spec.image, repoDigests) ?? '',
+      [label.imageRef]: local.ref ?? imageRef(spec.image, repoDigests) ?? '',
       ...spec.terminationMessagePolicy === 'FallbackToLogsOnError' ? { [label.messageFromLog]: 'true' } : {},
     },
     HostConfig: {

@@ -35,7 +35,7 @@ export const podsLayout: Layout = [{ name: isPodDirectory, holds: podLayout }, t
 export const disksLayout: Layout = [files('[0-9a-f]{16}')];
 
 const runtimeLayout: Layout = [
-  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'pod-addresses'),
+  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('logs', trees('[\\w-]+_\\d+')),
@@ -54,6 +54,7 @@ export const parts = {
     folder('log(.new|.replaced)?', ...logLayout),
     files('disk.key'),
   ],
+  images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
   process: [files('pid', `lock(.${uid})?`)],
   pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout)],
   volumes: [folder('volumes', trees(`pvc-${uid}~?`))],

@@ -37,6 +37,12 @@ export const defaultThresholds: Required<Thresholds> = {
   'pid.available': { percent: 5, amount: 1_000 },
 };
 
+/** Pods are evicted when less than this is available. */
+export function thresholdOf(thresholds: Thresholds | undefined, signal: PressureSignal, capacity: number): number {
+  const { amount = Infinity, percent } = thresholds?.[signal] ?? defaultThresholds[signal];
+  return Math.min(amount, percent === undefined ? Infinity : Math.floor(capacity * percent / 100));
+}
+
 export interface PressureOptions {
   readonly dir: string;
   readonly storage: RuntimeStorage;
@@ -85,8 +91,7 @@ export function createPressure({ dir, storage, thresholds, deliver }: PressureOp
     const signals: Partial<Record<Signal, Supply>> = {};
     for (const { signal, available, capacity } of levels.flat()) {
       const name = signal.replace('containerfs', 'imagefs') as PressureSignal;
-      const { amount = Infinity, percent } = thresholds?.[name] ?? defaultThresholds[name];
-      const threshold = Math.min(amount, percent === undefined ? Infinity : Math.floor(capacity * percent / 100));
+      const threshold = thresholdOf(thresholds, name, capacity);
       // Some file systems, such as btrfs, report no inodes at all.
       if (capacity > 0 && available >= 0) signals[signal] = { available, capacity, threshold };
     }

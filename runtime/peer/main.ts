@@ -51,6 +51,7 @@ import { createRandomPort } from '../host/random.ts';
 import { createOutbound } from '../api/outbound.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { createWatchdog } from '../engines/watchdog.ts';
+import { createImageStore } from './image-store.ts';
 import { logLineOf } from './log-lines.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
@@ -95,8 +96,11 @@ export async function startPeer(dir: string, given: Settings,
   });
   const flows = createFlowStreams((): ContainersPort => containers);
   const traffic = await openTraffic(given, network.peerId, warn);
+  const imageStore = createImageStore({
+    dir, settings: given, peerId: network.peerId, state: () => peer.state(), deliver: events.deliver, warn,
+  });
   const containers = await withRoomAsync(dir, () => openContainers({
-    podNetwork: traffic, endpoint: given.runtimeEndpoint,
+    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore,
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
     hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
   }));
@@ -107,7 +111,7 @@ export async function startPeer(dir: string, given: Settings,
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
   const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
-  const clients = createClients(events.deliver);
+  const clients = createClients(events.deliver, undefined, undefined, imageStore.serve);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
   const dns = createDns({ deliver: events.deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
@@ -128,7 +132,7 @@ export async function startPeer(dir: string, given: Settings,
   });
   const ports: Ports = {
     podNetwork: traffic, floatingIp,
-    dns, probes, pressure, watchdog, ...paths && { paths },
+    dns, imageStore, probes, pressure, watchdog, ...paths && { paths },
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
@@ -185,6 +189,7 @@ export async function startPeer(dir: string, given: Settings,
       events.shut();
       await floatingIp.close();
       await api.close();
+      imageStore.close();
       probes.close();
       paths?.close();
       watchdog.close();

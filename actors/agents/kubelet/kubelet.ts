@@ -30,6 +30,7 @@ import { mayResume } from './resume.ts';
 import { createSweeper } from './orphans.ts';
 import { createPodActor } from './pod-actor.ts';
 import type { PodActor } from './pod-actor.ts';
+import { pushedImage } from '../../../cluster/state/images.ts';
 import { createPuller } from './puller.ts';
 import { createRegistration } from './registration.ts';
 import { createUsageMeter } from './usage.ts';
@@ -361,6 +362,7 @@ function stateLookup(services: PeerServices): Lookup {
   return {
     configMap: (namespace, name) =>
       get<ConfigMap>(services.state(), objectKey(resources.configMaps, namespace, name)),
+    isPushed: (image) => pushedImage(services.state(), image) !== null,
     secret: (namespace, name) => get<Secret>(services.state(), objectKey(resources.secrets, namespace, name)),
     runtimeClass: (name) => get<RuntimeClass>(services.state(), runtimeClassKey(name)),
     services: (namespace) => list<Service>(services.state(), resources.services, namespace),

@@ -21,7 +21,7 @@ export interface Puller {
   abandon(podUid: string): void;
 }
 
-interface Waiter { readonly done: PullDone; readonly podUid: string | undefined }
+interface Waiter { readonly done: PullDone; readonly pod: Pod | undefined }
 
 interface Pull { readonly call: RuntimeCall; waiting: Waiter[]; beganMs: number | null }
 
@@ -47,7 +47,10 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
   function end(key: string, pull: Pull, result: RuntimeResult): void {
     if (pulls.get(key) !== pull) return;
     pulls.delete(key);
-    for (const { done } of pull.waiting) done(result, pull.beganMs ?? services.nowMs());
+    for (const { done, pod } of pull.waiting) {
+      if (result.ok && result.warning !== undefined && pod !== undefined) recorder?.event(pod, 'Warning', 'RegistryUnavailable', result.warning);
+      done(result, pull.beganMs ?? services.nowMs());
+    }
     beginNext();
   }
 
@@ -79,7 +82,7 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
     pull(image, done, pod) {
       const call = callFor(image, pod);
       const key = JSON.stringify(call);
-      const known = pulls.get(key), waiter = { done, podUid: pod?.metadata.uid };
+      const known = pulls.get(key), waiter = { done, pod };
       if (known !== undefined) {
         known.waiting.push(waiter);
         return;
@@ -89,7 +92,7 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
     },
     withdraw: (done) => void removeWaiters((waiter) => waiter.done === done),
     abandon(podUid) {
-      for (const { done } of removeWaiters((waiter) => waiter.podUid === podUid)) done(abandoned, services.nowMs());
+      for (const { done } of removeWaiters((waiter) => waiter.pod?.metadata.uid === podUid)) done(abandoned, services.nowMs());
     },
   };
 }

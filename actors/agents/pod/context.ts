@@ -93,6 +93,8 @@ export interface Lookup {
   configMap(namespace: string, name: string): ConfigMap | null;
   secret(namespace: string, name: string): Secret | null;
   runtimeClass?(name: string): RuntimeClass | null;
+  /** Whether the name stands for an image in the cluster's store. */
+  isPushed?(image: string): boolean;
   /** Sorted by name. */
   services(namespace: string): readonly Service[];
 }

@@ -56,7 +56,8 @@ export const launchMachine = setup({
     imageIsInvalid: ({ context }) => !isImageReference(context.image),
     imageIsPresent: ({ event }) => event.type === 'call.done' && event.value !== '',
     pullsAlways: ({ context }) => pullPolicy(specOf(context)) === 'Always',
-    pullsNever: ({ context }) => pullPolicy(specOf(context)) === 'Never',
+    // A pushed image counts as present on every node.
+    pullsNever: ({ context }) => pullPolicy(specOf(context)) === 'Never' && context.deps.lookup.isPushed?.(context.image) !== true,
     isConfigured: ({ context }) => context.spec !== null && context.deps.facts.volumes === 'mounted',
     imageIsGone: ({ event }) =>
       event.type === 'call.failed' && /no such image|image.* not (found|known)/i.test(event.failure.message),

@@ -7,6 +7,7 @@
 // that arrive all at once are handed on over several turns of the event loop.
 
 import { isProxyPath } from '../../../cluster/protocol/forward.ts';
+import { isBlobUpload } from '../../../cluster/protocol/image-store.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -49,8 +50,8 @@ export function createBodies(): Bodies {
     };
     exchange.onClose(() => { if (!settled) release(); });
     if (exchange.method === 'GET' || exchange.method === 'HEAD') return whole();
-    // The body stays unread until the request is authorized, and then streams to the backend.
-    if (isProxyPath(exchange.target)) return whole();
+    // The body stays unread until the request is authorized, and then streams to the backend or to disk.
+    if (isProxyPath(exchange.target) || isBlobUpload(exchange.target)) return whole();
     timer = setTimeout(() => refuse(tooSlow()), limits.bodyMsMax);
     exchange.onBody((part) => {
       if (settled) return;

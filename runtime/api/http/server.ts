@@ -12,6 +12,7 @@ import type { TLSSocket } from 'node:tls';
 import { requestId } from '../../../cluster/ids.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import type { ClientsEvent, ClientsPort } from '../../../cluster/ports.ts';
@@ -28,6 +29,8 @@ import type { UpgradeExchange } from './streams/upgrade.ts';
 import { isUpgrade, upgradeExchange } from './streams/upgrade.ts';
 import { createIdleConnections } from './idle.ts';
 import { tendSession } from './sessions.ts';
+import { transferClient } from './transfers.ts';
+import type { ServeTransfer } from './transfers.ts';
 import { signInPath, tokenInReview } from './token-issuer.ts';
 import type { TokenIssuer } from './token-issuer.ts';
 import { isKubeletPath } from '../../../cluster/api/verbs/kubelet-pages.ts';
@@ -72,6 +75,7 @@ const wantedHeaders = [
 
 export function createClients(
   deliver: (event: ClientsEvent) => void, idleMs: number = limits.clientIdleMs, issuer?: TokenIssuer,
+  serveTransfer?: ServeTransfer,
 ): Clients {
   const open = new Map<RequestId, Exchange>();
   /** The bearer token of a request, or null if it was authenticated by a certificate. */
@@ -193,6 +197,14 @@ export function createClients(
         open.get(id)?.answer(failure(400, 'BadRequest', `cannot forward this request: ${String(error)}`));
       });
     },
+    ...serveTransfer && {
+      transfer(id, transfer) {
+        const exchange = open.get(id);
+        if (exchange === undefined) return;
+        callers.answered(exchange, 200);
+        serveTransfer(transfer, transferClient(exchange, (status) => proxyStatuses.set(exchange, status))).catch(() => destroy(id));
+      },
+    },
     flowOutput: streams.output,
     flowEnd(id, flow, end) {
       // Of an exec or attach the peer has forgotten by now.
@@ -296,6 +308,8 @@ function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
   Object.assign(secure, {
     shouldUpgradeCallback: isUpgrade, keepAliveTimeout: limits.clientIdleMs,
     maxHeaderSize: limits.requestHeaderBytesMax, maxHeadersCount: 0,
+    // Node's five minutes are too few for an image's layer. Other bodies have a limit of their own, in bodies.ts.
+    requestTimeout: imageStoreLimits.transferMsMax,
   });
   secure.on('upgrade', (request: IncomingMessage, socket: TLSSocket, head: Buffer) => {
     const exchange = upgradeExchange(request, socket, head);

@@ -19,6 +19,7 @@ import { containerState } from './messages.ts';
 import type { Container } from './messages.ts';
 import type { Sandboxes } from './sandboxes.ts';
 import { imageRef } from '../images/image-ref.ts';
+import type { LocalImage } from '../images/pod-images.ts';
 import { hostCgroups } from '../shared/host-cgroups.ts';
 
 const messageFile = 'termination-message';
@@ -49,12 +50,12 @@ export class Containers {
     return container;
   }
 
-  async create(spec: ContainerSpec): Promise<string> {
+  async create(spec: ContainerSpec, local: LocalImage = { name: spec.image }): Promise<string> {
     const identity = {
       ...podLabels(this.#owner, 'container', spec.pod, spec.attempt), [label.container]: spec.name, [label.sandbox]: spec.sandbox,
     };
     const [[existing], sandbox, image] = await Promise.all([
-      this.#idsWith(identity), this.#sandboxes.get(spec.sandbox), findImage(this.#cri, spec.image),
+      this.#idsWith(identity), this.#sandboxes.get(spec.sandbox), findImage(this.#cri, local.name),
     ]);
     if (existing !== undefined) return existing;
     if (image === null) throw new Error(`No such image: ${spec.image}`);
@@ -63,7 +64,7 @@ export class Containers {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     const labels = {
       ...identity, ...specLabels(spec),
-      [label.imageId]: image.id, [label.imageRef]: imageRef(spec.image, image.repoDigests) ?? '',
+      [label.imageId]: image.id, [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
       [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
     };
     const { id } = await this.#cri.call('CreateContainer', {

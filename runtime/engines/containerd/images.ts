@@ -1,24 +1,45 @@
-// Pulls images through CRI, and imports the ones that Shoal brings along.
+// Pulls images through CRI. Archives, and the images that Shoal brings along, go through `ctr`: CRI has no calls for them.
 
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { limits } from '../../../cluster/limits.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
-import type { ImageStore } from '../images/own-images.ts';
+import type { EngineImages } from '../images/pod-images.ts';
 import { criNamespace, settles } from './client.ts';
 import type { CriClient } from './client.ts';
 import type { Image } from './messages.ts';
 
-export function containerdImages(cri: CriClient): ImageStore {
+export function containerdImages(cri: CriClient): EngineImages {
   return {
-    async pull(name, credentials, signal) {
+    async pull(name, credentials, signal, accepted) {
       const builtin = builtinImages.find((image) => image.name === name);
       if (builtin !== undefined) return loadBuiltin(cri, builtin);
-      const { id } = await pullWithCredentials(name, credentials, (credential) =>
-        cri.call('PullImage', { image: { name }, credential: credential ?? undefined }, limits.imagePullTimeoutMs, signal),
-      signal);
-      return id;
+      return pullWithCredentials(name, credentials, async (credential) => {
+        const request = { image: { name }, credential: credential ?? undefined };
+        const { id } = await cri.call('PullImage', request, limits.imagePullTimeoutMs, signal);
+        accepted?.(credential);
+        return id;
+      }, signal);
+    },
+    find: (name) => findImage(cri, name),
+    async load(name, archive, signal) {
+      await importImage(cri, name, archive, signal, async () => await findImage(cri, name) !== null);
+      return (await findImage(cri, name))?.id ?? '';
+    },
+    async* save(id, signal) {
+      const { child, failure } = runCtr(cri.socket, ['export', '-', id], signal);
+      try {
+        yield* child.stdout;
+        const reason = await failure;
+        if (reason !== null) throw new Error(`can't export ${id} from containerd: ${reason}`);
+      } finally {
+        child.kill();
+      }
     },
     list: async () => (await cri.call('ListImages', {})).images,
     inUse: async () => (await cri.call('ListContainers', {})).containers.map(({ imageId, imageRef }) => imageId || imageRef),
@@ -47,20 +68,31 @@ async function load(cri: CriClient, image: BuiltinImage): Promise<string> {
   const { archive, id } = await imageArchive(image, architecture() ?? process.arch);
   const isPresent = async (): Promise<boolean> => (await findImage(cri, image.name))?.id === id;
   if (await isPresent()) return id;
-  const failure = await importArchive(cri.socket, archive);
-  // An import can fail because another peer on this host has just done the same.
-  if (await (failure === null ? settles(isPresent) : isPresent())) return id;
-  throw new Error(`can't import ${image.name} into containerd: ${failure ?? 'CRI does not list it'}`);
+  await importImage(cri, image.name, Readable.from([archive]), AbortSignal.timeout(limits.runtimeCallTimeoutMs), isPresent);
+  return id;
 }
 
-/** CRI has no call for this. Resolves with the reason if it fails. */
-function importArchive(socket: string, archive: Buffer): Promise<string | null> {
-  const args = ['--address', socket, '--namespace', criNamespace, 'images', 'import', '-'];
-  return new Promise((resolve) => {
-    const child = execFile('ctr', args, { timeout: limits.runtimeCallTimeoutMs }, (error, _stdout, stderr) => {
-      if (error?.code === 'ENOENT') resolve('add the directory of its tool ctr to the peer\'s PATH');
-      else resolve(error && (stderr.trim() || error.message));
-    });
-    child.stdin?.on('error', () => undefined).end(archive);
-  });
+async function importImage(
+  cri: CriClient, name: string, archive: Readable, signal: AbortSignal, isPresent: () => Promise<boolean>,
+): Promise<void> {
+  const { child, failure } = runCtr(cri.socket, ['import', '-'], signal);
+  child.stdout.resume();
+  archive.on('error', () => child.kill()).pipe(child.stdin.on('error', () => undefined));
+  const reason = await failure.finally(() => archive.destroy());
+  // An import can fail because another peer on this host has just done the same.
+  if (await (reason === null ? settles(isPresent) : isPresent())) return;
+  throw archive.errored ?? new Error(`can't import ${name} into containerd: ${reason ?? 'CRI does not list it'}`);
+}
+
+/** `failure` resolves with the reason, or with null on success. */
+function runCtr(
+  socket: string, args: readonly string[], signal: AbortSignal,
+): { child: ChildProcessWithoutNullStreams; failure: Promise<string | null> } {
+  const child = spawn('ctr', ['--address', socket, '--namespace', criNamespace, 'images', ...args], { signal });
+  const complaint = text(child.stderr).catch(() => '');
+  const failure = once(child, 'close').then(
+    async ([code]) => (code === 0 ? null : (await complaint).trim() || 'ctr was stopped'),
+    (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? "add the directory of its tool ctr to the peer's PATH" : error.message),
+  );
+  return { child, failure };
 }

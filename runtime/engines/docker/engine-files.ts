@@ -18,7 +18,8 @@ const target = '/mnt';
 /** Its value is the PeerId. With the owner label, these containers would be listed as parts of pods. */
 const scratchLabel = 'shoal.dev/scratch';
 
-export function engineFiles(docker: Dockerode, owner = ''): EngineFiles {
+/** `localName` gives the name by which the engine knows a pod's image. */
+export function engineFiles(docker: Dockerode, owner = '', localName = (image: string): string => image): EngineFiles {
   const Labels = { [scratchLabel]: owner };
 
   async function withMount(source: string, use: (container: Dockerode.Container) => Promise<unknown>): Promise<void> {
@@ -55,7 +56,7 @@ export function engineFiles(docker: Dockerode, owner = ''): EngineFiles {
       await unlink(path);
     },
     async unpack(image, path) {
-      const source = await docker.createContainer({ Image: image, Labels, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
+      const source = await docker.createContainer({ Image: localName(image), Labels, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } });
       await withMount(path, (container) => copyRoot(source, container))
         .finally(() => source.remove({ force: true, v: true }));
     },

@@ -1,7 +1,7 @@
-// Pulls images from registries, and loads the ones that Shoal brings along.
+// Pulls images from registries, loads and saves archives, and loads the images that Shoal brings along.
 
 import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
+import { addAbortSignal, Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type Dockerode from 'dockerode';
 import type { RegistryCredential } from '../../../cluster/objects/docker-config.ts';
@@ -10,11 +10,30 @@ import type { BuiltinImage } from '../images/archive.ts';
 import { statusOf } from '../shared/errors.ts';
 import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
 import { ignoring } from './idempotent.ts';
-import type { ImageStore } from '../images/own-images.ts';
+import type { EngineImages } from '../images/pod-images.ts';
 
-export function dockerImages(docker: Dockerode): ImageStore {
+export function dockerImages(docker: Dockerode): EngineImages {
   return {
-    pull: (name, credentials, signal) => pull(docker, name, credentials, signal),
+    pull: (...args) => pull(docker, ...args),
+    async find(name) {
+      const found = await inspect(docker, name);
+      return found && { id: found.Id, repoDigests: found.RepoDigests ?? [] };
+    },
+    async load(name, archive, abortSignal) {
+      // Its error is reported below, also if it comes before the client listens.
+      archive.on('error', () => undefined);
+      try {
+        await followProgress(await docker.loadImage(archive, { abortSignal }) as Readable);
+      } catch (error) {
+        throw archive.errored ?? error;
+      } finally {
+        archive.destroy();
+      }
+      return arrivedImageId(docker, name);
+    },
+    async* save(id, signal) {
+      yield* addAbortSignal(signal, await docker.getImage(id).get() as Readable);
+    },
     list: async () => (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) =>
       ({ id: Id, tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'), sizeBytes: Size })),
     inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),
@@ -37,10 +56,11 @@ export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<r
 /** Returns the image's id. */
 export async function pull(
   docker: Dockerode, image: string, ofPod: readonly RegistryCredential[] = [], signal?: AbortSignal,
+  accepted?: (credential: RegistryCredential | null) => void,
 ): Promise<string> {
   const builtin = builtinImages.find(({ name }) => name === image);
   if (builtin !== undefined) return load(docker, builtin);
-  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential, signal), signal);
+  await pullWithCredentials(image, ofPod, (credential) => pullAs(docker, image, credential, signal).then(() => accepted?.(credential)), signal);
   return arrivedImageId(docker, image);
 }
 

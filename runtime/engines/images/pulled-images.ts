@@ -41,6 +41,11 @@ export function openPulledImages(dir: string): PulledImages {
     get: (id) => images.get(id),
     add(id, name, tags) {
       const known = images.get(id);
+      // The tag has moved on. Its earlier images would otherwise be kept for as long as a pod names it.
+      for (const other of images.values()) {
+        if (other.id === id || !other.names.includes(name)) continue;
+        images.set(other.id, { ...other, names: union(other.names.filter((each) => each !== name), [other.id]) });
+      }
       images.set(id, { id, names: union(known?.names, [name]), tags: union(known?.tags, tags), usedAtMs: Date.now() });
       save();
     },

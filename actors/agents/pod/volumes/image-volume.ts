@@ -1,6 +1,7 @@
 // Sets up an image volume. The image is resolved once per pod, so a restarted peer doesn't need the registry again.
 
 import type { ImageSource, SetUpCall, VolumeReply } from '../../../../cluster/ports/volumes.ts';
+import { pushedImage } from '../../../../cluster/state/images.ts';
 import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { callVolumes } from './calls.ts';
 
@@ -26,8 +27,8 @@ export function setUpImageVolume(
 
   function pullIfAbsent(found: RuntimeResult): void {
     if (!found.ok || found.value !== '') unpack(found);
-    else if (pullPolicy === 'Never') fail(`ErrImageNeverPull: image "${image}" is not present with pull policy of Never`);
-    else pull(image, unpack);
+    else if (pullPolicy !== 'Never' || pushedImage(services.state(), image) !== null) pull(image, unpack);
+    else fail(`ErrImageNeverPull: image "${image}" is not present with pull policy of Never`);
   }
 
   callVolumes(services, call, (reply) => {

@@ -1,0 +1,60 @@
+// The image store's HTTP API. RBAC and the audit log see its paths as resources of the group images.shoal.dev.
+//
+//     GET    images                               list        an ImageList
+//     POST   images/REPO?missing                  create      {blobs} → MissingBlobs
+//     POST   images/REPO?blob=DIGEST&size=N       create      the blob, compressed with zstd → {node}
+//     POST   images/REPO                          create      NewImage → ImageSummary
+//     POST   images/REPO?digest=DIGEST            create      → ImageSummary, to follow its copies
+//     POST   images/REPO?digest=DIGEST&tag=TAG    create      points the tag at the image
+//     DELETE images/REPO?tag=TAG or ?digest=…     delete      with &force even if pods use it
+//     GET    blobs/DIGEST?size=N                  get         between nodes: a stored blob
+//     GET    offers/NAME, exports/NAME            get         between nodes: an image pulled from a registry
+
+import type { Build, CopyFailure, ImageBlob } from '../objects/stored-images.ts';
+
+export const imageApi = '/apis/images.shoal.dev/v1/';
+
+export const repositoryPath = (repository: string): string => `${imageApi}images/${encodeURIComponent(repository)}`;
+
+/** The body of such a request stays unread until it is authorized, and then streams to disk. */
+export const isBlobUpload = (target: string): boolean => target.startsWith(`${imageApi}images/`) && target.includes('?blob=');
+
+/** Holds fingerprints of the credentials that a pod could pull with. Unlike the query, it stays out of the audit log. */
+export const credentialsHeader = 'x-shoal-credentials';
+
+/** An authorized request that needs this node's disk or engine. */
+export type ImageTransfer =
+  | { readonly type: 'missing'; readonly blobs: readonly ImageBlob[] }
+  | { readonly type: 'upload' | 'download'; readonly blob: ImageBlob }
+  | { readonly type: 'offer' | 'export'; readonly name: string; readonly credentials: readonly string[] };
+
+export interface MissingBlobs {
+  /** The node that answered. It has those of the other blobs that no stored image has. */
+  readonly node: string;
+  readonly missing: readonly ImageBlob[];
+}
+
+export interface NewImage { readonly builds: readonly Build[]; readonly uploadedTo: readonly string[] }
+
+export interface ImageSummary {
+  readonly digest: string;
+  readonly repository: string;
+  readonly tags: readonly { readonly name: string; readonly pushedAt: string; readonly pushedBy: string }[];
+  readonly createdAt: string;
+  readonly platforms: readonly string[];
+  /** Uncompressed. */
+  readonly sizeBytes: number;
+  /** The reachable nodes that have a copy. */
+  readonly copies: readonly string[];
+  readonly copiesWanted: number;
+  /** The reachable nodes that are still making theirs. */
+  readonly pending: readonly string[];
+  readonly failures: readonly CopyFailure[];
+}
+
+export interface PushedImage extends ImageSummary {
+  /** How many copies the nodes that are up can hold. */
+  readonly copiesPossible: number;
+}
+
+export interface ImageList { readonly items: readonly ImageSummary[] }

@@ -1,0 +1,106 @@
+// A node's blobs on disk, and who may have a pulled image while its registry is down.
+
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { zstdCompressSync } from 'node:zlib';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { blobId } from '../../../../../cluster/objects/stored-images.ts';
+import { podImages } from '../../../../../runtime/engines/images/pod-images.ts';
+import { pullFailureKind } from '../../../../../runtime/engines/images/pull-failures.ts';
+import { openPulledImages } from '../../../../../runtime/engines/images/pulled-images.ts';
+import { grantOf } from '../../../../../runtime/engines/images/registry-pulls.ts';
+import { Blobs } from '../../../../../runtime/engines/images/store/blobs.ts';
+import { createServer } from '../../../../../runtime/engines/images/store/serve.ts';
+import { digestOf } from '../../../../../runtime/engines/images/store/streams.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'shoal-store-')), scratch = () => mkdtempSync(join(root, 'node-'));
+const data = Buffer.alloc(600_000, 'layer'), blob = { digest: digestOf(data), size: data.length };
+
+function node(reserved = 0) {
+  const dir = scratch(), blobs = new Blobs({ dir, reservedBytes: () => reserved, changed() {}, warn() {} });
+  async function upload(bytes) {
+    let answer;
+    const client = { signal: new AbortController().signal, body: () => Readable.from([bytes]), answer(given) { answer = given; } };
+    await createServer({ node: 'a', blobs, lender: () => null })({ type: 'upload', blob }, client);
+    return answer;
+  }
+  return { dir, blobs, upload };
+}
+
+test('an upload that is damaged, or that the disk has no room for, is refused and leaves nothing', async () => {
+  const { dir, upload } = node(), full = node(2 ** 60), whole = zstdCompressSync(data);
+  for (const bytes of [zstdCompressSync(data.subarray(1)), zstdCompressSync(Buffer.alloc(data.length)), whole.subarray(0, -2), data]) {
+    assert.is((await upload(bytes)).status, 400);
+  }
+  assert.match((await full.upload(whole)).body, /a can't store the image: the disk of .* is too full.*"code":507/);
+  assert.equal([...readdirSync(dir), ...readdirSync(full.dir)], []);
+});
+
+test('an upload is kept for an hour, or for as long as an image needs it', async () => {
+  const { dir, blobs, upload } = node(), none = new Set(), { now } = Date;
+  writeFileSync(join(dir, 'notes.txt'), '');
+  await upload(zstdCompressSync(data));
+  assert.equal(await blobs.sweep(none), [blobId(blob)]);
+  assert.equal(await blobs.sweep(new Set([blobId(blob)])), [blobId(blob)]);
+  assert.equal(await blobs.sweep(none), []);
+  await upload(zstdCompressSync(data));
+  Date.now = () => now() + 3_600_001;
+  await blobs.sweep(none).finally(() => { Date.now = now; });
+  assert.equal(readdirSync(dir), ['notes.txt']);
+});
+
+test('a blob that was damaged on disk is not served whole, and is deleted', async () => {
+  const { dir, blobs, upload } = node();
+  await upload(zstdCompressSync(data));
+  assert.ok((await buffer(blobs.read(blob))).equals(data));
+  writeFileSync(join(dir, readdirSync(dir)[0]), zstdCompressSync(Buffer.alloc(data.length)));
+  assert.match(await buffer(blobs.read(blob)).catch(String), 'does not match its digest');
+  assert.is(await blobs.has(blob), false);
+});
+
+const down = 'Get "https://r.test/v2/": dial tcp 192.0.2.1:443: connect: connection refused';
+const denied = 'Head "https://r.test/v2/app/manifests/1": unauthorized: authentication required';
+
+test('only a registry that gives no answer, or a server error, is down', () => {
+  const kinds = {
+    outage: [down, 'received unexpected HTTP status: 503 Service Unavailable', 'unexpected status code [manifests 1]: 502 Bad Gateway'],
+    refusal: [denied, `${denied}; ${down}`, 'r.test/app:1: not found', 'unexpected status code [manifests 1]: 403 Forbidden'],
+    other: ['toomanyrequests: rate limit', 'x509: certificate has expired', 'no space left on device', 'cannot unpack timeout:503'],
+  };
+  for (const [kind, messages] of Object.entries(kinds)) for (const message of messages) assert.is(pullFailureKind(message), kind, message);
+});
+
+test('while the registry is down, only credentials that it accepted get the image', async () => {
+  const dir = scratch(), image = 'r.test/app:1', login = { username: 'me', password: 'right' }, wrong = { ...login, password: 'wrong' };
+  let failure = null, lender;
+  const store = {
+    async pull(_name, [credential], _signal, accepted) {
+      if (failure !== null) throw new Error(failure);
+      accepted(credential);
+      return 'id';
+    },
+    find: async () => ({ id: 'id', repoDigests: [`r.test/app@${blob.digest}`] }), list: async () => [],
+  };
+  const cluster = { node: 'a', pushed: () => null, store: async () => ({ offers: async () => [] }), lend(given) { lender = given; } };
+  const { pull } = podImages({ store, pulled: openPulledImages(dir) }, dir, cluster);
+  const offered = async (name, credential) => await lender.offer(name, [grantOf('r.test/app', credential)]) !== null;
+  await pull(image, [login]);
+  assert.equal(await Promise.all([login, wrong, null].map((each) => offered(image, each))), [true, false, false]);
+  assert.ok(await offered(`r.test/app@${blob.digest}`, login));
+
+  failure = down;
+  assert.match((await pull(image, [login])).warning, `Using r.test/app@${blob.digest} from node a`);
+  for (const credentials of [[], [wrong]]) assert.match(await pull(image, credentials).catch(String), "with this pod's credentials");
+  failure = denied;
+  assert.is(await pull(image, [login]).catch(String), `Error: ${denied}`);
+  failure = down;
+  assert.instance(await pull(image, [login]).catch((error) => error), Error);
+  assert.is(await offered(image, login), false);
+});
+
+test.after(() => rmSync(root, { recursive: true, maxRetries: 3 }));
+test.run();
