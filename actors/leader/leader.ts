@@ -30,7 +30,8 @@ import { ttlController } from './controllers/job/ttl.ts';
 import { namespaceController } from './controllers/namespace.ts';
 import { portConflictsController } from './controllers/network/port-conflicts.ts';
 import { healthCheckPortsController } from './controllers/network/health-check-ports.ts';
-import { loadBalancerController } from './controllers/network/load-balancer.ts';
+import { createFloatingIpController } from './controllers/network/floating-ips.ts';
+import { createLoadBalancerController } from './controllers/network/load-balancer.ts';
 import { nodeSubnetsController } from './controllers/network/node-subnets.ts';
 import { priorityClassesController } from './controllers/priority-classes.ts';
 import { quotaController } from './controllers/quota.ts';
@@ -113,7 +114,6 @@ const definitions: readonly ControllerDefinition[] = [
   endpointsController,
   endpointsMirrorController,
   nodeSubnetsController,
-  loadBalancerController,
   healthCheckPortsController,
   portConflictsController,
   disruptionController,
@@ -131,6 +131,8 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
     createFencingController(services, leaseAges),
     createRebalancer(services, scheduler.predict),
     createAutoscalerController(services),
+    createFloatingIpController(),
+    createLoadBalancerController(),
   ];
   const running = [...definitions, ...stateful].map((definition) => {
     const recorder = createRecorder(services, definition.component);

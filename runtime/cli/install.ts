@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
+import { examineFloatingIps } from '../admin/doctor/floating-ips.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { readTextFile, textOf } from '../host/text-file.ts';
@@ -89,7 +90,8 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
 }
 
 async function preflight(dir: string, settings: Settings, member: string | undefined): Promise<void> {
-  const problems = (await examine(dir, settings, member)).filter(({ status }) => status !== 'ok');
+  const findings = [...await examine(dir, settings, member), ...await examineFloatingIps(dir, settings, member !== undefined)];
+  const problems = findings.filter(({ status }) => status !== 'ok');
   if (problems.length > 0) console.log(formatFindings(problems));
   if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
 }

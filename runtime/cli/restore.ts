@@ -13,6 +13,7 @@ import type { State } from '../../cluster/state/state.ts';
 import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authority.ts';
 import { readBackup } from '../admin/backup/file.ts';
 import { createEmptyVolume } from '../admin/empty-volume.ts';
+import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
 import { readKeyFile } from '../admin/backup/key.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -50,10 +51,11 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
   }
   const network = parseNetworkConfig(get(backup.state, networkConfigKey));
-  const settings = await merged({
+  const chosen = await merged({
     ...network && { clusterCidr: network.clusterCIDR, podNetwork: network.backend, loadBalancer: network.loadBalancer },
     ...flags,
   }, null);
+  const settings = network === null ? chosen : withSavedAddresses(chosen, network, console.log);
   refuseForeignFiles(dir, settings);
   const missing = localVolumes(backup.state)
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));

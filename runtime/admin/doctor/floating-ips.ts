@@ -1,7 +1,9 @@
 // Checks that this host can hold the cluster's floating addresses, and that a new cluster's virtual IP is free.
 
 import { addressesIn, formatRanges, parseFloatingIpSettings } from '../../../cluster/objects/floating-ip-settings.ts';
+import { networkConfigPath, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../../cluster/objects/network-config.ts';
+import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { interfaceAddresses, lanDeviceOf } from '../../network/floating-ip/addresses.ts';
 import { probeAddress } from '../../network/floating-ip/arp.ts';
 import { hostProblem, listenProblem } from '../../network/floating-ip/lan.ts';
@@ -10,6 +12,14 @@ import { listensEverywhere } from '../../peer/network-settings.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
+import { askPeer } from './pod-network.ts';
+
+/** Checks the cluster's addresses while the peer in `dir` runs, and otherwise those of its flags. */
+export async function examineFloatingIps(dir: string, settings: Settings, joins: boolean): Promise<Finding[]> {
+  const config = parseNetworkConfig(await askPeer<ConfigMap>(dir, `${networkConfigPath}?resourceVersion=0`)) ?? settings.network ?? {};
+  if ((config.virtualIP ?? config.loadBalancerRange) === undefined) return [];
+  return checkFloatingIps(settings, config, settings.membership === 'none' && !joins);
+}
 
 /** Other nodes can hold what a member can't, so only a host that `founds` a cluster fails. */
 export async function checkFloatingIps(settings: Settings, config: Partial<NetworkConfig>, founds: boolean): Promise<Finding[]> {

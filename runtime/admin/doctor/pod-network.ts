@@ -57,7 +57,7 @@ export async function checkPathMtu(host: Host, member: string, hostIP: string): 
 }
 
 /** Null unless the peer in `dir` runs and answers. */
-async function askPeer<Answer>(dir: string, path: string): Promise<Answer | null> {
+export async function askPeer<Answer>(dir: string, path: string): Promise<Answer | null> {
   try {
     return runningPeer(dir) === null ? null : await openLocalClient(dir).json<Answer>('GET', path);
   } catch {

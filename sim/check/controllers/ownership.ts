@@ -3,6 +3,7 @@
 // or another owner still holds, stays. Judged from the committed history, and from the Events in which a
 // controller says what it has done.
 
+import { floatingIps } from '../../../cluster/objects/floating-ip.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
@@ -47,6 +48,7 @@ export function createOwnershipOracle(
     const before = previous ?? object;
     if (before.metadata.deletionTimestamp !== undefined) return 'it was to go';
     if (aged.includes(resource)) return 'by age';
+    if (resource === floatingIps) return 'the leader made it';
     const owners = before.metadata.ownerReferences ?? [];
     if (owners.length > 0 && !isKept(state, key, before)) return 'its owner decides, or is gone';
     const home = get(state, objectKey(resources.namespaces, '', namespace));

@@ -1,5 +1,6 @@
 // The pod network, Services and NetworkPolicies, with real packets between three hosts.
 
+import { spawnSync } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../cluster.ts';
@@ -108,6 +109,24 @@ export function serviceTests(test) {
     await expectAnswers(cluster.peer(2), '127.0.0.1:30002', payrollNames, 4);
     assert.equal(await answers(shop[0], `${payrollIP}/cgi-bin/from`, { times: 20 }), [shop[0].ip]);
     assert.equal(await answers(shop[0], `${payrollIP}:81`), ['refused']);
+  });
+
+  test('floating addresses set on a running cluster serve the API and a load balancer', async (cluster) => {
+    if (spawnSync('arping', ['-V']).error) return console.log('SKIP floating addresses need the program arping');
+    const first = cluster.peer(1), { router } = cluster;
+    const configure = (data) => first.kubectl('-n', 'kube-system', 'patch', 'configmap', 'shoal-network', '-p', JSON.stringify({ data }));
+    // The router has the first address of the range.
+    await configure({ virtualIP: '10.88.0.100', loadBalancerRange: `${router.ip},10.88.0.101` });
+    await first.apply(service('floating', 'shop', { type: 'LoadBalancer' }));
+    await eventually('the address', () => first.kubectl('get', 'service/floating', '-o=jsonpath={..ingress[*].ip}'), '10.88.0.101');
+    await expectAnswers(router, '10.88.0.101', shopNames);
+    assert.equal(await answers(router, '10.88.0.101:30001'), ['refused']);
+    const viaVirtualIp = ['kubectl', '--kubeconfig', first.kubeconfig, '--context', 'virtual-ip', 'get', '--raw', '/livez'];
+    await eventually('the API', () => router.ok(viaVirtualIp), 'ok');
+    assert.not.match(await cluster.peer(3).ok(['ip', 'address']), ':shoal');
+    await first.kubectl('delete', 'service/floating');
+    await configure({ virtualIP: null, loadBalancerRange: null });
+    for (const peer of cluster.peers) await eventually('no address', async () => (await peer.ok(['ip', 'address'])).includes(':shoal'), false);
   });
 
   // [sig-network] EndpointSlice should support a Service with multiple endpoint IPs specified in multiple EndpointSlices

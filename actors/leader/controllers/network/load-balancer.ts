@@ -198,5 +198,3 @@ function release(service: Service): Step {
   const status = conditions.length === 0 ? { loadBalancer } : { loadBalancer, conditions };
   return { ops: [updateOp(resources.services, service, { ...service, status })] };
 }
-
-export const loadBalancerController = createLoadBalancerController();

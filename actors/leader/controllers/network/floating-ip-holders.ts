@@ -1,0 +1,59 @@
+// Orders the nodes that may answer for a floating address.
+
+import { floatingIpLimits } from '../../../../cluster/limits/floating-ip.ts';
+import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { isRestarting } from '../../../../cluster/objects/outages.ts';
+import type { Node, Service } from '../../../../cluster/objects/types.ts';
+import { hashText } from '../../../../cluster/random.ts';
+import { holdingObstacle } from '../../../../cluster/state/floating-ips.ts';
+import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { apiPortKey } from '../../../agents/kubelet/registration.ts';
+
+export interface HolderRequest {
+  readonly ip: string;
+  /** Null for the virtual IP. */
+  readonly service: Service | null;
+  /** Any node on the LAN can check an address, even one without an endpoint. */
+  readonly isActive: boolean;
+  readonly previous: readonly string[];
+}
+
+/**
+ * A move breaks open connections, so nodes that are equally fit keep their order, and one that recovers stays behind.
+ * `load` counts the addresses that each node comes first for.
+ */
+export function orderHolders(
+  state: State, nodes: readonly Node[], request: HolderRequest, load: ReadonlyMap<string, number>,
+): readonly string[] {
+  const { ip, service, isActive, previous } = request;
+  const able = nodes.filter((node) => holdingObstacle(node, ip, service === null ? 'api' : 'service') === null);
+  const endpoints = service?.spec.externalTrafficPolicy === 'Local' ? endpointNodes(state, service) : null;
+  const candidates = service === null ? withCommonApiPort(able)
+    : able.filter(({ metadata }) => !isActive || (endpoints?.has(metadata.name) ?? true));
+  const ranked = candidates.map((node) => {
+    const { name } = node.metadata, at = previous.indexOf(name);
+    const rank = [
+      Number(!isReadyNode(node) || isRestarting(node)), Number(endpoints !== null && endpoints.get(name) !== 'ready'),
+      Number(node.spec?.unschedulable === true), at < 0 ? previous.length : at, load.get(name) ?? 0, hashText(`${ip} ${name}`),
+    ];
+    return { name, rank };
+  });
+  ranked.sort((a, b) => a.rank.map((value, at) => value - (b.rank[at] ?? 0)).find((difference) => difference !== 0) ?? 0);
+  return ranked.slice(0, floatingIpLimits.holdersMax).map(({ name }) => name);
+}
+
+function endpointNodes(state: State, service: Service): ReadonlyMap<string, 'ready' | 'terminating'> {
+  const nodes = new Map<string, 'ready' | 'terminating'>();
+  for (const { nodeName = '', conditions } of slicesOfService(state, service).flatMap(({ endpoints = [] }) => endpoints)) {
+    if (conditions?.ready !== false) nodes.set(nodeName, 'ready');
+    else if (conditions.terminating === true && conditions.serving !== false && !nodes.has(nodeName)) nodes.set(nodeName, 'terminating');
+  }
+  return nodes;
+}
+
+/** Clients know only one port, so the virtual IP stays among the nodes that use the most common one. */
+function withCommonApiPort(nodes: readonly Node[]): readonly Node[] {
+  const groups = [...Map.groupBy(nodes, ({ metadata }) => Number(metadata.annotations?.[apiPortKey] ?? 0))];
+  return groups.sort(([portA, a], [portB, b]) => b.length - a.length || portA - portB)[0]?.[1] ?? [];
+}

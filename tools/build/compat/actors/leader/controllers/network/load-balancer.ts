@@ -1,0 +1,5 @@
+// Names that have left this module.
+
+import { createLoadBalancerController } from '../../../../../../../actors/leader/controllers/network/load-balancer.ts';
+
+export const loadBalancerController = createLoadBalancerController();
