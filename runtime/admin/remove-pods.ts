@@ -8,6 +8,7 @@ import { openContainers } from '../engines/containers.ts';
 import { createNetworkIdentity } from '../replication/libp2p.ts';
 import { removeTable, tableName } from '../network/nftables.ts';
 import { releaseHostTraffic } from '../network/podnetwork/cleanup.ts';
+import { stopReplicatedVolumes } from '../storage/replicated.ts';
 import { removePodVolumes } from '../storage/volumes.ts';
 import { runtimeInUse } from '../engines/choice.ts';
 import { watchdogDir } from '../engines/watchdog.ts';
@@ -48,6 +49,8 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
     log(`its containers can't be listed: ${found.failure.message}`);
   }
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
+  // Even if a pod is left, which would otherwise wait for ever for stores that are gone.
+  isClean = await stopReplicatedVolumes(dir, log) && isClean;
   await containers.close();
   if (isClean) removeWatchdog(watchdogDir(join(dir, 'runtime'), owner));
   await containers.uninstall?.();

@@ -34,6 +34,9 @@ export const podsLayout: Layout = [{ name: isPodDirectory, holds: podLayout }, t
 
 export const disksLayout: Layout = [files('[0-9a-f]{16}')];
 
+/** The mount points of a replicated volume. Whatever is mounted there stays. */
+const attachmentEntry = folder(`pvc-${uid}.[\\w-]+`, files('disk'), folder('mount'));
+
 const runtimeLayout: Layout = [
   files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
@@ -56,8 +59,8 @@ export const parts = {
   ],
   images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
   process: [files('pid', `lock(.${uid})?`)],
-  pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout)],
-  volumes: [folder('volumes', trees(`pvc-${uid}~?`))],
+  pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout), folder('attachments', attachmentEntry)],
+  volumes: [folder('volumes', trees(`pvc-${uid}~?`), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],
 } as const satisfies Record<string, Layout>;
 
 export type Part = keyof typeof parts;

@@ -22,8 +22,10 @@ export function isAlive({ pid, start }: ProcessIdentity): boolean {
 
 /** This process; its start time is empty where the kernel does not say. */
 export function ownIdentity(): ProcessIdentity {
-  return { pid: process.pid, start: statOf(process.pid)?.start ?? '' };
+  return identityOf(process.pid);
 }
+
+export const identityOf = (pid: number): ProcessIdentity => ({ pid, start: statOf(pid)?.start ?? '' });
 
 /** The session that a process is of; null: it is gone, or waits to be collected. */
 export function sessionOf(pid: number): number | null {
@@ -51,7 +53,7 @@ export function signalGroup(identity: ProcessIdentity, signal: 'SIGTERM' | 'SIGK
 }
 
 /** False where there is nothing to signal any more. */
-export function send(pid: number, signal: 'SIGTERM' | 'SIGKILL'): boolean {
+export function send(pid: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
     return true;

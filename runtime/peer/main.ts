@@ -49,6 +49,8 @@ import { createProbes } from '../engines/probes.ts';
 import { createFlowStreams } from '../engines/probes/flow-streams.ts';
 import { createRandomPort } from '../host/random.ts';
 import { createOutbound } from '../api/outbound.ts';
+import { createReplicatedStorage } from '../storage/replicated.ts';
+import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { createWatchdog } from '../engines/watchdog.ts';
 import { createImageStore } from './image-store.ts';
@@ -121,8 +123,9 @@ export async function startPeer(dir: string, given: Settings,
   });
   const watchdog = createWatchdog({
     runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: network.peerId, nowMs: clock.nowMs,
-    deliver: events.deliver,
+    deliver: events.deliver, frontRecord: (volume) => frontRecord(dir, volume),
   });
+  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, deliver: events.deliver });
   const paths = createPaths({
     name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
     deliver: events.deliver, warn,
@@ -132,7 +135,7 @@ export async function startPeer(dir: string, given: Settings,
   });
   const ports: Ports = {
     podNetwork: traffic, floatingIp,
-    dns, imageStore, probes, pressure, watchdog, ...paths && { paths },
+    dns, imageStore, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
@@ -193,6 +196,7 @@ export async function startPeer(dir: string, given: Settings,
       probes.close();
       paths?.close();
       watchdog.close();
+      replicatedStorage.close();
       await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
       clock.close();
       outbound.close();

@@ -11,6 +11,7 @@ import type { Finding } from './finding.ts';
 import { checkFirewall } from './firewall.ts';
 import { localHost } from './host.ts';
 import { checkPathMtu, podRangeOf } from './pod-network.ts';
+import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
 import { checkCgroups, checkClock, checkModules, checkTools } from './system.ts';
 import { hostOf } from '../../replication/libp2p/addresses.ts';
 import { isLinuxRoot } from '../../host/command.ts';
@@ -23,8 +24,8 @@ export async function examine(dir: string, settings: Settings, member: string | 
   const tcpPorts = [portOf(settings.listen), settings.apiPort];
   const podRange = await podRangeOf(dir, settings, member !== undefined);
   const network = isLinuxRoot() ? [
-    checkTools(localHost), checkModules(localHost),
-    checkFirewall(localHost, { tcpPorts, podRange }),
+    checkTools(localHost), checkModules(localHost), checkReplicatedVolumes(dir, localHost),
+    checkFirewall(localHost, { tcpPorts: [...tcpPorts, ...storePorts(dir)], podRange }),
     member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
   ] : [
     findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo'),

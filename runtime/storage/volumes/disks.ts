@@ -10,10 +10,10 @@ import { exists } from './file-tree.ts';
 import { isWithin, mountsWithin, unescapePath } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 
-const recordsOf = ({ dir }: NodeStorage): string => join(dir, 'runtime', 'disks');
+const recordsOf = ({ dir }: Pick<NodeStorage, 'dir'>): string => join(dir, 'runtime', 'disks');
 
 /** Throws if `path`, which has no links in it, was on a disk of its own, or is meant to be, and that disk is absent. */
-export async function requireDisk(storage: NodeStorage, path: string): Promise<void> {
+export async function requireDisk(storage: Pick<NodeStorage, 'dir'>, path: string): Promise<void> {
   const mounts = await mountsWithin('/');
   const expected = (await fstabMountPoints()).map((point) => ({ point, undo: 'remove it from /etc/fstab' }));
   for (const record of ownedIn(recordsOf(storage), disksLayout)) {
@@ -26,7 +26,7 @@ export async function requireDisk(storage: NodeStorage, path: string): Promise<v
 }
 
 /** Records the mount that holds `path`, unless it holds the peer too. Reads only the mount table, so it can't hang. */
-export async function rememberDisk(storage: NodeStorage, path: string): Promise<void> {
+export async function rememberDisk(storage: Pick<NodeStorage, 'dir'>, path: string): Promise<void> {
   const point = (await mountsWithin('/')).findLast((each) => isWithin(path, each));
   if (point === undefined || isWithin(storage.dir, point)) return;
   const record = join(recordsOf(storage), createHash('sha256').update(point).digest('hex').slice(0, 16));

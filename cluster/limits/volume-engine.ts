@@ -1,0 +1,43 @@
+// Limits of the programs that move the data of replicated volumes.
+
+export const volumeEngineLimits = {
+  /** Each copy listens on the first free TCP port of this range, which therefore bounds the copies on one host. */
+  portFirst: 10_810,
+  portLast: 10_909,
+  /** Time for a daemon to open its files and connections. A store that is cut off never answers. */
+  startTimeoutMs: 20_000,
+  /** Time for a QMP command. The slowest wait for the disk's outstanding writes. */
+  commandTimeoutMs: 60_000,
+  /** Time for a killed daemon to exit. It can't while the kernel holds it in I/O. */
+  exitTimeoutMs: 10_000,
+  /** Interval at which the start and the end of a process are polled. */
+  pollMs: 5,
+  /** A status waits this long for a store, and then gives what it last knew. */
+  statusWaitMs: 200,
+  /** Time for a program that works on a copy's file. The slowest reserves terabytes, or hashes a batch of blocks. */
+  toolTimeoutMs: 10 * 60_000,
+  /** Time for a file system to write out its cache when its peer is removed. */
+  writeOutMs: 5_000,
+  /** Calls of one kind that wait for one volume. */
+  queuedCallsMax: 64,
+  /** I/O waits this long for a connection before it fails: in effect for ever, since the log decides who has failed. */
+  reconnectSeconds: 365 * 24 * 3_600,
+  /** One bit of a bitmap covers this much, which makes 2 MiB of memory per mark and terabyte. */
+  chunkBytes: 64 * 1024,
+  /** Changed ranges this close are copied as one, because a job costs as much as copying the gap. */
+  gapBytes: 256 * 1024,
+  /** Bitmaps and allocation maps are read in slices of this size. It bounds the list that the peer parses at once. */
+  sliceBytes: 2 * 2 ** 30,
+  /** The most that one job copies. It bounds the copier's memory, and the bursts of a copy whose rate is limited. */
+  pieceBytes: 4 * 2 ** 20,
+  /** Copies are compared in blocks of this size. Each costs two processes, and 40 bytes in a list. */
+  hashBlockBytes: 4 * 2 ** 20,
+  /** Blocks hashed by one command, which can't be aborted. */
+  hashBatchBlocks: 16,
+  /** Copies leave this share of the peer's own disk free, below which the kubelet would evict pods. */
+  sharedDiskFreeShareMin: 0.1,
+  /** Devices that the nbd module creates if Shoal loads it. Further volumes use FUSE. */
+  nbdDevices: 64,
+  /** How much of the end of a daemon's output is read. */
+  outputBytesMax: 64 * 1024,
+} as const;

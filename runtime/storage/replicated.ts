@@ -1,0 +1,46 @@
+// The port of replicated volumes, on qemu-storage-daemon. The engine is loaded at the first call that needs it.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { HostEvent } from '../../cluster/ports/host.ts';
+import type { ReplicatedStoragePort, StorageCall, StorageEvent, StorageReply } from '../../cluster/ports/replicated-storage.ts';
+import type { Engine } from './replicated/engine.ts';
+import { runDirectory, startedVolumes } from './replicated/paths.ts';
+
+export interface ReplicatedStorageOptions {
+  /** The peer's directory. */
+  readonly dir: string;
+  /** The address that stores listen on. */
+  readonly hostIP: string;
+  readonly deliver: (event: HostEvent<'replicatedStorage'>) => void;
+}
+
+/** `close` leaves the daemons running, for the next peer to adopt. */
+export function createReplicatedStorage({ dir, hostIP, deliver }: ReplicatedStorageOptions): ReplicatedStoragePort & { close(): void } {
+  let engine: Promise<Engine> | null = null, isClosed = false;
+  function send(event: StorageEvent, op?: string): void {
+    if (!isClosed) deliver({ type: 'host', port: 'replicatedStorage', ...op !== undefined && { op }, event });
+  }
+  async function answer(call: StorageCall): Promise<StorageReply> {
+    if (call.call === 'list') return { ok: true, volumes: startedVolumes(dir) };
+    engine ??= import('./replicated/engine.ts').then(({ openEngine }) => openEngine(dir, hostIP, (changed) => send({ changed })));
+    return (await engine).call(call);
+  }
+  return {
+    call: (op, call) => void answer(call).then((reply) => send(reply, op), ({ message }: Error) => send({ ok: false, message }, op)),
+    close() {
+      isClosed = true;
+      engine?.then((opened) => opened.close(), () => undefined);
+    },
+  };
+}
+
+/** For a stopped peer whose pods are gone. Keeps the copies. Resolves to false if a daemon or a mount may be left. */
+export async function stopReplicatedVolumes(dir: string, log: (line: string) => void): Promise<boolean> {
+  if (!existsSync(runDirectory(dir)) && !existsSync(join(dir, 'attachments'))) return true;
+  const { stopVolumes } = await import('./replicated/removal.ts');
+  return stopVolumes(dir).then(() => true, ({ message }: Error) => {
+    log(`can't stop the replicated volumes: ${message}`);
+    return false;
+  });
+}

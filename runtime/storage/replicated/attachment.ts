@@ -1,0 +1,110 @@
+// A volume on the node that uses it: a file system on the front's device.
+//
+// The mount may hang at any time, so the peer reads only the mount table, and leaves the rest to other processes.
+
+import type { FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
+import { isAlive } from '../../host/proc.ts';
+import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
+import { killDaemon, readText, removeDaemon, updateRecord } from './daemon.ts';
+import { formatIfBlank, mountFilesystem, writeOut } from './filesystem.ts';
+import { frontDaemon, recordedFront, releaseLoop, startFront } from './front.ts';
+import type { Front } from './front.ts';
+import { attachmentPaths } from './paths.ts';
+import type { AttachmentPaths, VolumePaths } from './paths.ts';
+import { patientTool, tool } from './tools.ts';
+import { failedNodes, runningWriter } from './writer.ts';
+
+/** Records a failure, so that it outlasts its evidence. A front that is still starting doesn't count. */
+export function frontStatus(paths: VolumePaths): FrontStatus | null {
+  const front = recordedFront(paths);
+  if (front === null || (front.phase === 'starting' && isAlive(front))) return null;
+  const { attachment, phase } = front, { mount, data } = attachmentPaths(paths, attachment), [failedNode] = failedNodes(paths);
+  const failure = front.failure ?? (!isAlive(front) ? 'the process that serves its block device has ended'
+    : failedNode !== undefined ? `the disk of its copy on ${failedNode} returned an I/O error`
+      : phase === 'mounted' ? mountProblem(mount) : null);
+  if (failure !== front.failure) updateRecord<Front>(frontDaemon(paths), { failure });
+  return { attachment, failure, path: phase === 'mounted' ? data : null };
+}
+
+export async function attach(paths: VolumePaths, attachment: string): Promise<void> {
+  const status = frontStatus(paths);
+  if (status !== null && status.attachment !== attachment) throw new Error(`attachment ${status.attachment} has not been detached`);
+  if (status !== null) return void requireDevice(paths);
+  // What a peer that died has left half started.
+  await removeFront(paths);
+  if (runningWriter(paths) === null) throw new Error('the volume has no writer');
+  try {
+    await startFront(paths, attachment);
+  } catch (error) {
+    await removeFront(paths);
+    await removeMountPoints(attachmentPaths(paths, attachment));
+    throw error;
+  }
+}
+
+export const format = (paths: VolumePaths): Promise<void> => formatIfBlank(requireDevice(paths).device);
+
+export async function mount(paths: VolumePaths, grow: boolean): Promise<void> {
+  const { device, attachment, phase } = requireDevice(paths), where = attachmentPaths(paths, attachment);
+  if (phase === 'mounted') return;
+  if (phase === 'unmounting') throw new Error('the volume is being detached');
+  await unmountWithin(where.mount);
+  await mountFilesystem(device, where, grow);
+  updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });
+  await releaseLoop(where.disk);
+}
+
+export async function syncMount(paths: VolumePaths): Promise<void> {
+  const path = frontStatus(paths)?.path ?? null;
+  if (path !== null) await patientTool('sync', '--file-system', path);
+}
+
+/** Writes out the file system first, unless the front has failed. */
+export async function detach(paths: VolumePaths): Promise<void> {
+  if (frontStatus(paths)?.failure === null) {
+    const { device, attachment } = requireDevice(paths), where = attachmentPaths(paths, attachment);
+    updateRecord<Front>(frontDaemon(paths), { phase: 'unmounting' });
+    if (optionsOf(where.mount) !== null) await writeOut(device, where.mount);
+  }
+  await removeFront(paths);
+}
+
+/** Fails all pending I/O at once. */
+export const killFront = (paths: VolumePaths): Promise<void> => killDaemon(frontDaemon(paths));
+
+async function removeFront(paths: VolumePaths): Promise<void> {
+  const front = recordedFront(paths);
+  if (front === null) return;
+  await killFront(paths);
+  await removeMountPoints(attachmentPaths(paths, front.attachment));
+  await removeDaemon(frontDaemon(paths));
+}
+
+export async function removeMountPoints({ root, mount: point, disk }: AttachmentPaths): Promise<void> {
+  await unmountWithin(point);
+  await releaseLoop(disk);
+  await unmountWithin(disk);
+  // Removing a mount point also unmounts it in the other mount namespaces.
+  await tool('rm', '--force', '--dir', point, disk, root);
+}
+
+function requireDevice(paths: VolumePaths): Front & { readonly device: string } {
+  const status = frontStatus(paths), front = recordedFront(paths);
+  if (status === null || front === null) throw new Error('the volume is not attached');
+  if (status.failure !== null) throw new Error(`the volume has failed: ${status.failure}`);
+  return { ...front, device: `/dev/${front.device}` };
+}
+
+function mountProblem(point: string): string | null {
+  const options = optionsOf(point);
+  if (options === null) return 'its file system was unmounted';
+  return options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option)) ? 'its file system has stopped after an error' : null;
+}
+
+/** Null if nothing is mounted there. */
+function optionsOf(point: string): string[] | null {
+  const find = (): string[] | undefined => readText('/proc/self/mounts').split('\n').map((line) => line.split(' '))
+    .findLast(([, path = '']) => unescapePath(path) === point)?.[3]?.split(',');
+  // Before Linux 5.8, a reader may miss a line while other mounts come and go.
+  return find() ?? find() ?? null;
+}

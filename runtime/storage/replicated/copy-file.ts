@@ -1,0 +1,76 @@
+// The file that holds a copy, and the record beside it. All of their space is reserved, so that a disk that fills up
+// later can't fail a write to either.
+
+import { dirname } from 'node:path';
+import { runTool } from '../../host/command.ts';
+import { requireDisk } from '../volumes/disks.ts';
+import { EngineError } from './failure.ts';
+import { tool } from './tools.ts';
+
+export interface CopyState {
+  /** A file that is shorter than this has lost data. */
+  readonly sizeBytes: number;
+  readonly lastSerial: number;
+}
+
+const stateFile = (file: string): string => file.replace(/img$/, 'state');
+
+/** Fails as `missing` only if the disk is there and answers, so that a sick disk never looks like an empty one. */
+export async function openCopy(home: string, file: string, createBytes: number | null): Promise<CopyState> {
+  await requireDiskOf(home, file);
+  if (createBytes !== null && await sizeOf(file) === null) await createCopy(file, createBytes);
+  const sizeBytes = await sizeOf(file);
+  if (sizeBytes === null) throw new EngineError('missing', `the copy ${file} is missing`);
+  const text = await sizeOf(stateFile(file)) === null ? '' : await tool('cat', stateFile(file));
+  const [, servedBytes, lastSerial] = /^(\d+) (\d+)$/.exec(text) ?? [];
+  if (lastSerial === undefined) throw new EngineError('missing', `${stateFile(file)} is missing or damaged`);
+  if (sizeBytes < Number(servedBytes)) {
+    throw new EngineError('missing', `the copy ${file} has ${sizeBytes} of its ${servedBytes} bytes`);
+  }
+  return { sizeBytes, lastSerial: Number(lastSerial) };
+}
+
+/** Overwrites one sector in place, which is atomic and needs no free space. */
+export async function writeState(file: string, { sizeBytes, lastSerial }: CopyState): Promise<void> {
+  await tool('sh', '-c', 'printf "%-63s\\n" "$1" | dd of="$0" conv=notrunc,fsync status=none', stateFile(file), `${sizeBytes} ${lastSerial}`);
+}
+
+/** After a crash, the copy is either missing or complete. */
+async function createCopy(file: string, sizeBytes: number): Promise<void> {
+  const draft = `${file}~`;
+  try {
+    await tool('mkdir', '--parents', '--mode=700', dirname(file));
+    await tool('install', '--mode=600', '/dev/null', draft);
+    await tool('fallocate', '--length', String(sizeBytes), draft);
+    await writeState(file, { sizeBytes, lastSerial: 0 });
+    await tool('sync', draft, dirname(file));
+    await tool('mv', '--no-clobber', draft, file);
+  } catch (error) {
+    await runTool('rm', ['--force', draft]);
+    throw error;
+  }
+  await tool('sync', dirname(file), dirname(dirname(file)));
+}
+
+/** Leaves the file's length alone, which a failure halfway would otherwise change. */
+export async function reserve(file: string, sizeBytes: number): Promise<void> {
+  await tool('fallocate', '--keep-size', '--length', String(sizeBytes), file);
+}
+
+export async function deleteCopy(home: string, file: string): Promise<void> {
+  // Otherwise the copy would count as deleted, and stay on the absent disk.
+  await requireDiskOf(home, file);
+  await tool('rm', '--force', file, `${file}~`, stateFile(file));
+}
+
+/** `volumes` may be a link to another disk. */
+async function requireDiskOf(home: string, file: string): Promise<void> {
+  await requireDisk({ dir: home }, await tool('realpath', '--canonicalize-missing', dirname(file)));
+}
+
+async function sizeOf(path: string): Promise<number | null> {
+  const { ok, output, error } = await runTool('stat', ['--dereference', '--format=%s', path]);
+  if (ok) return Number(output);
+  if (error.includes('No such file')) return null;
+  throw new Error(`can't read ${path}: ${error}`);
+}

@@ -1,0 +1,57 @@
+// The engine of replicated volumes on one node.
+
+import { dirname, join } from 'node:path';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { StorageCall, StorageReply, StorageResult } from '../../../cluster/ports/replicated-storage.ts';
+import { daemonEvents } from './daemon.ts';
+import { EngineError } from './failure.ts';
+import { volumePaths } from './paths.ts';
+import { engineProblem, tool } from './tools.ts';
+import { openVolume } from './volume.ts';
+import type { Volume } from './volume.ts';
+
+export interface Engine {
+  call(call: Exclude<StorageCall, { call: 'list' }>): Promise<StorageReply>;
+  close(): void;
+}
+
+/** `changed` gets the name of a volume one of whose daemons has ended. */
+export function openEngine(dir: string, host: string, changed: (volume: string) => void): Engine {
+  const volumes = new Map<string, Volume & { readonly directory: string }>();
+  function onExit(daemon: string): void {
+    for (const [name, { directory }] of volumes) if (dirname(daemon) === directory) changed(name);
+  }
+  daemonEvents.on('exit', onExit);
+
+  async function carryOut(call: Exclude<StorageCall, { call: 'list' }>): Promise<StorageResult | void> {
+    const problem = ['capacity', 'open-store', 'start-writer'].includes(call.call) ? engineProblem() : null;
+    if (problem !== null) throw new Error(problem);
+    if (call.call === 'capacity') return { freeBytes: await freeBytes(dir) };
+    const volume = volumes.get(call.volume) ?? add(call.volume);
+    return volume.run(call).finally(() => volume.removeIfUnused() && volumes.delete(call.volume));
+  }
+
+  function add(name: string): Volume {
+    const paths = volumePaths(dir, name), volume = { ...openVolume(paths, host), directory: paths.run };
+    volumes.set(name, volume);
+    return volume;
+  }
+
+  return {
+    call: (call) => carryOut(call).then(
+      (result): StorageReply => ({ ok: true, ...result }),
+      (error: Error): StorageReply => ({ ok: false, message: error.message, ...error instanceof EngineError && { reason: error.reason } }),
+    ),
+    close() {
+      daemonEvents.off('exit', onExit);
+      for (const volume of volumes.values()) volume.close();
+    },
+  };
+}
+
+async function freeBytes(dir: string): Promise<number> {
+  const lines = await tool('stat', '--file-system', '--format=%i %S %b %a', join(dir, 'volumes'), dir);
+  const [[id, blockBytes, blocks, free] = [], [peersId] = []] = lines.split('\n').map((line) => line.split(' '));
+  const kept = id === peersId ? Number(blocks) * volumeEngineLimits.sharedDiskFreeShareMin : 0;
+  return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes));
+}

@@ -1,0 +1,37 @@
+// What a store tells other nodes about its copy. It is a small file, which travels as one more NBD export.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { replaceFile } from '../../host/replace-file.ts';
+import { imageArguments } from './nbd.ts';
+import type { Remote } from './nbd.ts';
+import type { VolumePaths } from './paths.ts';
+import type { Range } from './ranges.ts';
+import { publicationExport } from './store.ts';
+import type { Hashes } from './survey.ts';
+import { toolWithin } from './tools.ts';
+
+export interface Publication {
+  readonly sizeBytes: number;
+  readonly ranges?: readonly Range[];
+  readonly hashes?: Hashes;
+}
+
+const sectorBytes = 512;
+
+/** Returns the path of the file. An export is made of whole sectors. */
+export function writePublication({ run }: VolumePaths, publication: Publication): string {
+  const path = join(run, 'published'), text = JSON.stringify(publication);
+  replaceFile(path, text.padEnd(Math.ceil(text.length / sectorBytes) * sectorBytes), { durable: false });
+  return path;
+}
+
+export async function fetchPublication<Part extends 'ranges' | 'hashes'>(target: Remote, part: Part, sizeBytes: number,
+  timeoutMs: number): Promise<NonNullable<Publication[Part]>> {
+  const path = join(target.keys, 'published'), image = imageArguments({ ...target, export: publicationExport(target.export) });
+  await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
+  const publication = JSON.parse(readFileSync(path, 'utf8')) as Publication, found = publication[part];
+  if (found === undefined) throw new Error(`the other copy has published no ${part}`);
+  if (publication.sizeBytes !== sizeBytes) throw new Error(`the other copy has ${publication.sizeBytes} bytes, and this one ${sizeBytes}`);
+  return found;
+}

@@ -1,0 +1,81 @@
+// A client of the QEMU Machine Protocol: one JSON object per line, over a Unix socket.
+
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+
+export interface Monitor {
+  /** Resolves with the command's result, and rejects with QEMU's error. */
+  execute<Result = unknown>(command: string, args?: object): Promise<Result>;
+  /** Sends a command, and resolves with the data of the next event of this name. It waits as long as the connection lasts. */
+  executeUntil<Data = unknown>(event: string, command: string, args: object): Promise<Data>;
+  close(): void;
+}
+
+interface Message {
+  readonly id?: number;
+  readonly return?: unknown;
+  readonly error?: { readonly desc: string };
+  readonly event?: string;
+  readonly data?: unknown;
+}
+
+/** QEMU serves one client at a time, so close each connection before opening the next. */
+export async function openMonitor(path: string): Promise<Monitor> {
+  const socket = connect(path);
+  await once(socket, 'connect');
+  const monitor = monitorOn(socket);
+  await monitor.execute('qmp_capabilities');
+  return monitor;
+}
+
+function monitorOn(socket: Socket): Monitor {
+  /** By the id of a command or the name of an event. */
+  const waiting = new Map<number | string, PromiseWithResolvers<unknown>>();
+  let lastId = 0, failure = new Error('the connection to qemu-storage-daemon has closed');
+
+  function expect<Result>(key: number | string): Promise<Result> {
+    if (socket.destroyed) return Promise.reject(failure);
+    const answer = Promise.withResolvers<unknown>();
+    waiting.set(key, answer);
+    return answer.promise as Promise<Result>;
+  }
+
+  function receive(line: string): void {
+    const message = parse(line), key = message.id ?? message.event ?? '', answer = waiting.get(key);
+    waiting.delete(key);
+    if (message.error === undefined) answer?.resolve(message.return ?? message.data);
+    else answer?.reject(new Error(message.error.desc));
+  }
+
+  function execute<Result>(command: string, args: object = {}): Promise<Result> {
+    lastId += 1;
+    const timer = setTimeout(() => socket.destroy(new Error(`qemu-storage-daemon did not answer ${command}`)),
+      volumeEngineLimits.commandTimeoutMs);
+    socket.write(`${JSON.stringify({ execute: command, arguments: args, id: lastId })}\n`);
+    return expect<Result>(lastId).finally(() => clearTimeout(timer));
+  }
+
+  createInterface({ input: socket }).on('line', receive).on('error', (error: Error) => { failure = error; });
+  socket.on('close', () => {
+    for (const { reject } of waiting.values()) reject(failure);
+    waiting.clear();
+  });
+  return {
+    execute,
+    executeUntil: async <Data>(event: string, command: string, args: object) =>
+      (await Promise.all([expect<Data>(event), execute(command, args)]))[0],
+    close: () => void socket.destroy(),
+  };
+}
+
+/** A daemon that is killed may leave half a line. */
+export function parse(line: string): Message {
+  try {
+    return JSON.parse(line) as Message;
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,33 @@
+// Ranges of a volume's bytes.
+
+export interface Range { readonly start: number; readonly length: number }
+
+/** Sorted ranges that cover all of `ranges`, and the gaps of at most `gapBytes` between them. */
+export function merged(ranges: readonly Range[], gapBytes: number): Range[] {
+  const spans: { start: number; length: number }[] = [];
+  for (const { start, length } of ranges.toSorted((a, b) => a.start - b.start)) {
+    const last = spans.at(-1);
+    if (last === undefined || start > last.start + last.length + gapBytes) spans.push({ start, length });
+    else last.length = Math.max(last.length, start + length - last.start);
+  }
+  return spans;
+}
+
+export function cut({ start, length }: Range, lengthMax: number): Range[] {
+  return Array.from({ length: Math.ceil(length / lengthMax) }, (_, index) =>
+    ({ start: start + index * lengthMax, length: Math.min(lengthMax, length - index * lengthMax) }));
+}
+
+/** The numbers of the blocks that `ranges` touch. */
+export function blocksOf(ranges: readonly Range[], blockBytes: number): Set<number> {
+  const blocks = new Set<number>();
+  for (const { start, length } of ranges) {
+    for (let block = Math.floor(start / blockBytes); block * blockBytes < start + length; block += 1) blocks.add(block);
+  }
+  return blocks;
+}
+
+export const blockRange = (block: number, blockBytes: number, sizeBytes: number): Range =>
+  ({ start: block * blockBytes, length: Math.min(blockBytes, sizeBytes - block * blockBytes) });
+
+export const bytesIn = (ranges: readonly Range[]): number => ranges.reduce((sum, { length }) => sum + length, 0);

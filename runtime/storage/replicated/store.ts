@@ -1,0 +1,186 @@
+// The store: a daemon that serves one copy to the holders of one key. Each of its marks is a bitmap of the writes since
+// the mark was made.
+//
+// Callers make one change at a time. A change that the peer's death interrupts is completed by repeating it.
+
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { StoreCall, StoreStatus } from '../../../cluster/ports/replicated-storage.ts';
+import { isAlive } from '../../host/proc.ts';
+import { openCopy, reserve, writeState } from './copy-file.ts';
+import type { CopyState } from './copy-file.ts';
+import { awaitMonitor, poll, readRecord, removeDaemon, startDaemon, storageDaemon, updateRecord, withMonitor } from './daemon.ts';
+import { withListener } from './listener.ts';
+import { tlsArguments, writeKey } from './nbd.ts';
+import type { Remote } from './nbd.ts';
+import { copyFile, safeName } from './paths.ts';
+import type { VolumePaths } from './paths.ts';
+import type { Monitor } from './qmp.ts';
+import { tool } from './tools.ts';
+
+export interface Store extends CopyState {
+  readonly copy: string;
+  readonly file: string;
+  /** Whether it bypasses the page cache. Other readers of the file must do as it does. */
+  readonly isDirect: boolean;
+  readonly run: string;
+  readonly address: StoreStatus['address'];
+  readonly export: string | null;
+  readonly marks: readonly string[];
+  readonly isStarted: boolean;
+}
+
+type Call<Name> = Extract<StoreCall, { call: Name }>;
+
+const daemonOf = ({ run }: VolumePaths): string => join(run, 'store');
+const keysOf = ({ run }: VolumePaths): string => join(run, 'store-key');
+
+export function runningStore(paths: VolumePaths): Store | null {
+  const record = readRecord<Store>(daemonOf(paths));
+  return record?.isStarted === true && isAlive(record) ? record : null;
+}
+
+export function requireStore(paths: VolumePaths): Store {
+  const store = runningStore(paths);
+  if (store === null) throw new Error('the store of this copy is not running');
+  return store;
+}
+
+/** The store, as this node's own programs reach it. */
+export const ownExport = (paths: VolumePaths, name: string): Remote =>
+  ({ address: requireStore(paths).address, export: name, keys: keysOf(paths) });
+
+export async function openStore(paths: VolumePaths, host: string, { copy, sizeBytes, create }: Call<'open-store'>): Promise<void> {
+  const daemon = daemonOf(paths), running = runningStore(paths), file = copyFile(paths, copy);
+  if (running?.copy === copy && running.address.host === host) return;
+  await closeStore(paths);
+  const state = await openCopy(paths.home, file, create ? sizeBytes : null);
+  writeKey(keysOf(paths), randomBytes(32).toString('hex'));
+  async function start(isDirect: boolean): Promise<void> {
+    const disk = { 'driver': 'file', 'node-name': 'disk', 'filename': file, ...isDirect && { cache: { direct: true }, aio: 'native' } };
+    const command = storageDaemon(daemon, [
+      ...tlsArguments(keysOf(paths), 'server'), '--blockdev', JSON.stringify(disk),
+      '--nbd-server', 'addr.type=fd,addr.str=3,tls-creds=tls',
+      '--chardev', `socket,id=backup,path=${join(paths.run, 'backup.qmp')},server=on,wait=off`, '--monitor', 'chardev=backup',
+    ]);
+    const store = { ...state, copy, file, isDirect, run: randomBytes(8).toString('hex'), export: null, marks: [], isStarted: false };
+    await withListener(host, (port, socket) => startDaemon(daemon, command, { ...store, address: { host, port } } satisfies Store, socket));
+    await awaitMonitor(daemon);
+  }
+  await start(true).catch((error: Error) => {
+    if (!/O_DIRECT|AIO|Invalid argument/.test(error.message)) throw error;
+    return start(false);
+  });
+  updateRecord<Store>(daemon, { isStarted: true });
+}
+
+export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(daemonOf(paths));
+
+/** Resolves once no write to an earlier export can reach the copy any more. */
+export async function serve(paths: VolumePaths, { export: name, key, sizeBytes }: Call<'serve'>): Promise<void> {
+  const daemon = daemonOf(paths), store = requireStore(paths);
+  if (store.export === name) return;
+  updateRecord<Store>(daemon, { export: null });
+  writeKey(keysOf(paths), key);
+  await withMonitor(daemon, async (monitor) => {
+    for (const id of await exportsOf(monitor)) await removeExport(monitor, id);
+    await cancelSnapshot(monitor);
+    if (store.sizeBytes < sizeBytes) {
+      await reserve(store.file, sizeBytes);
+      await monitor.execute('block_resize', { 'node-name': 'disk', 'size': sizeBytes });
+      await tool('sync', store.file);
+      await writeState(store.file, { ...store, sizeBytes });
+      updateRecord<Store>(daemon, { sizeBytes });
+    }
+    await monitor.execute('block-export-add', { 'type': 'nbd', 'id': 'volume', name, 'node-name': 'disk', 'writable': true });
+  });
+  updateRecord<Store>(daemon, { export: name });
+}
+
+export async function addMark(paths: VolumePaths, { mark, serial }: Call<'mark'>): Promise<void> {
+  const daemon = daemonOf(paths), store = requireStore(paths);
+  if (serial !== undefined && serial !== store.lastSerial) {
+    await writeState(store.file, { ...store, lastSerial: serial });
+    updateRecord<Store>(daemon, { lastSerial: serial });
+  }
+  if (store.marks.includes(mark)) return;
+  await withMonitor(daemon, async (monitor) => {
+    await dropMark(monitor, mark);
+    await monitor.execute('block-dirty-bitmap-add', { node: 'disk', name: mark, granularity: volumeEngineLimits.chunkBytes });
+  });
+  updateRecord<Store>(daemon, { marks: [...store.marks, mark] });
+}
+
+export async function removeMarks(paths: VolumePaths, removed: readonly string[]): Promise<void> {
+  const marks = requireStore(paths).marks.filter((mark) => !removed.includes(mark));
+  updateRecord<Store>(daemonOf(paths), { marks });
+  await withMonitor(daemonOf(paths), async (monitor) => {
+    for (const { name } of await bitmapsOf(monitor)) if (!marks.includes(name)) await dropMark(monitor, name);
+  });
+}
+
+/** By mark, the bytes that have changed since. */
+export const changedBytes = (paths: VolumePaths): Promise<Map<string, number>> =>
+  withMonitor(daemonOf(paths), async (monitor) => new Map((await bitmapsOf(monitor)).map(({ name, count }) => [name, count])));
+
+const markExport = (mark: string): string => `mark-${safeName(mark)}`;
+export const publicationExport = (name: string): string => `${name}.published`;
+
+/** Serves a file beside the export `name`, in place of the one before. Fails if the store no longer serves that export. */
+export async function servePublication(paths: VolumePaths, name: string, filename: string): Promise<void> {
+  if (requireStore(paths).export !== name) throw new Error('the store has moved on to another export');
+  await withMonitor(daemonOf(paths), async (monitor) => {
+    const node = { 'node-name': 'published' };
+    if ((await exportsOf(monitor)).includes('published')) await removeExport(monitor, 'published');
+    if ((await nodesOf(monitor)).some((each) => each['node-name'] === 'published')) await monitor.execute('blockdev-del', node);
+    await monitor.execute('blockdev-add', { ...node, 'driver': 'file', filename, 'read-only': true });
+    await monitor.execute('block-export-add', { ...node, type: 'nbd', id: 'published', name: publicationExport(name) });
+  });
+}
+
+/** While a backup takes its snapshot, QEMU refuses new writable exports. The backup starts over. */
+async function cancelSnapshot(monitor: Monitor): Promise<void> {
+  const isRunning = async (): Promise<boolean> => (await monitor.execute<unknown[]>('query-block-jobs')).length > 0;
+  if (!await isRunning()) return;
+  await monitor.execute('block-job-cancel', { device: 'snapshot', force: true }).catch(() => undefined);
+  await poll(async () => !await isRunning(), volumeEngineLimits.commandTimeoutMs);
+}
+
+/** Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for writing. */
+export function exportMark(paths: VolumePaths, mark: string): Promise<Remote> {
+  const name = markExport(mark);
+  return withMonitor(daemonOf(paths), async (monitor) => {
+    if (!requireStore(paths).marks.includes(mark)) throw new Error(`the store has no mark ${mark}`);
+    if (!(await exportsOf(monitor)).includes(name)) {
+      await cancelSnapshot(monitor);
+      await monitor.execute('block-export-add', { 'type': 'nbd', 'id': name, name, 'node-name': 'disk', 'writable': true, 'bitmaps': [mark] });
+    }
+    return ownExport(paths, name);
+  });
+}
+
+async function dropMark(monitor: Monitor, mark: string): Promise<void> {
+  if ((await exportsOf(monitor)).includes(markExport(mark))) await removeExport(monitor, markExport(mark));
+  if ((await bitmapsOf(monitor)).some(({ name }) => name === mark)) {
+    await monitor.execute('block-dirty-bitmap-remove', { node: 'disk', name: mark });
+  }
+}
+
+/** The event comes after the export's last request has finished. */
+async function removeExport(monitor: Monitor, id: string): Promise<void> {
+  await monitor.executeUntil('BLOCK_EXPORT_DELETED', 'block-export-del', { id, mode: 'hard' });
+}
+
+interface Bitmap { readonly name: string; readonly count: number }
+interface BlockNode { readonly 'node-name': string; readonly 'dirty-bitmaps'?: readonly Partial<Bitmap>[] }
+
+const nodesOf = (monitor: Monitor): Promise<BlockNode[]> => monitor.execute('query-named-block-nodes', { flat: true });
+
+/** A backup's bitmap has no name. */
+const bitmapsOf = async (monitor: Monitor): Promise<Bitmap[]> =>
+  ((await nodesOf(monitor)).find((node) => node['node-name'] === 'disk')?.['dirty-bitmaps'] ?? [])
+    .filter((bitmap): bitmap is Bitmap => bitmap.name !== undefined);
+
+const exportsOf = async (monitor: Monitor): Promise<string[]> =>
+  (await monitor.execute<{ id: string }[]>('query-block-exports')).map(({ id }) => id);

@@ -1,0 +1,234 @@
+// The port of replicated volumes on QEMU. Three nodes share this machine's loopback, and the tests play the protocol.
+
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { open, readFile, statfs, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createReplicatedStorage, stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
+import { frontRecord, runDirectory, volumePaths } from '../../runtime/storage/replicated/paths.ts';
+import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
+import { until } from '../e2e/cluster.ts';
+import { clientOf } from './volumes.ts';
+
+const test = suite(), obstacle = engineProblem() ?? (existsSync('/dev/fuse') ? null : 'there is no /dev/fuse');
+if (obstacle !== null) console.log(`SKIP ${obstacle}`);
+/** Each test goes on where the one before has ended. */
+const step = obstacle === null ? test : test.skip;
+
+const mebibyte = 2 ** 20, volume = 'pvc-test', patienceMs = 60_000, run = promisify(execFile);
+let root = '', nodes = [], epoch = 0, key = '', sizeBytes = 64 * mebibyte;
+
+function nodeIn(name) {
+  const dir = join(root, name);
+  mkdirSync(join(dir, 'volumes'), { recursive: true });
+  const client = clientOf((deliver) =>
+    createReplicatedStorage({ dir, hostIP: '127.0.0.1', deliver: (event) => event.op !== undefined && deliver(event) }));
+  const must = (call, fields) => client.must({ call, volume, ...fields }), status = async () => (await must('status')).status;
+  return {
+    name, dir, must, status, file: join(dir, 'volumes', `${volume}.${name}.img`),
+    call: (call, fields) => client.call({ call, volume, ...fields }),
+    target: async () => ({ node: name, address: (await status()).store.address, export: `e${epoch}` }),
+    signalStore: (signal) => process.kill(pidIn(join(volumePaths(dir, volume).run, 'store.json')), signal),
+  };
+}
+
+const pidIn = (record) => JSON.parse(readFileSync(record, 'utf8')).pid;
+const areEqual = (a, b) => spawnSync('cmp', ['--silent', a.file, b.file]).status === 0;
+const writeSynced = (path, data) => writeFile(path, data, { flush: true });
+const pathOn = async (node, name) => join((await node.status()).front.path, name);
+
+async function fence(members) {
+  [epoch, key] = [epoch + 1, randomBytes(32).toString('hex')];
+  await Promise.all(members.map((node) => node.must('serve', { export: `e${epoch}`, key, sizeBytes })));
+}
+
+async function startWriter(members) {
+  await members[0].must('start-writer', { epoch, key, stores: await Promise.all(members.map((node) => node.target())) });
+}
+
+async function resync(source, target, ranges, fields) {
+  return source.call('resync', { target: await target.target(), key, ranges, bytesPerSecond: null, stallMs: patienceMs, ...fields });
+}
+
+async function attach(node, attachment, grow = false) {
+  await node.must('start-front', { attachment });
+  await node.must('mount', { grow });
+}
+
+test.before(() => {
+  root = mkdtempSync(join(tmpdir(), 'shoal-replicated-'));
+  nodes = ['a', 'b', 'c'].map(nodeIn);
+});
+
+test.after(async () => {
+  for (const { dir } of nodes) await stopReplicatedVolumes(dir, console.log);
+  rmSync(root, { recursive: true });
+});
+
+step('a copy is made only on request, with all of its space', async () => {
+  const [a] = nodes;
+  assert.equal((await a.must('list')).volumes, []);
+  assert.ok((await a.must('capacity')).freeBytes >= 0);
+  assert.is((await a.call('open-store', { copy: 'a', sizeBytes, create: false })).reason, 'missing');
+  await Promise.all(nodes.map((node) => node.must('open-store', { copy: node.name, sizeBytes, create: true })));
+  const { blocks, mode } = statSync(a.file);
+  assert.ok(blocks * 512 >= sizeBytes);
+  assert.is(mode & 0o777, 0o600);
+  assert.equal((await a.must('list')).volumes, [volume]);
+});
+
+step('only a format makes a file system, and a second one keeps it', async () => {
+  const [a] = nodes;
+  await fence(nodes);
+  await startWriter(nodes);
+  await a.must('start-front', { attachment: 'first' });
+  assert.match((await a.call('mount', { grow: false })).message, 'holds no file system');
+  assert.match((await a.call('start-front', { attachment: 'other' })).message, 'has not been detached');
+  await a.must('format');
+  await a.must('mount', { grow: false });
+  await writeSynced(await pathOn(a, 'kept'), 'kept');
+  await a.must('format');
+  await a.must('sync');
+  assert.is(await readFile(await pathOn(a, 'kept'), 'utf8'), 'kept');
+});
+
+step('a restarted peer finds its daemons', async () => {
+  const before = await nodes[0].status();
+  nodes[0] = nodeIn('a');
+  const after = await nodes[0].status();
+  assert.equal([after.store, after.front, after.writer.epoch], [before.store, before.front, epoch]);
+});
+
+step('a fence ends the old export and the old key, and the next writer completes what was held', async () => {
+  const [a, b] = nodes, old = { target: await b.target(), key, timeoutMs: patienceMs }, path = await pathOn(a, 'held');
+  await a.must('probe', old);
+  await fence(nodes);
+  assert.not.ok((await a.call('probe', { ...old, key })).ok);
+  assert.not.ok((await a.call('probe', { ...old, target: await b.target() })).ok);
+  let isWritten = false;
+  const written = writeSynced(path, 'held').then(() => { isWritten = true; });
+  await until('a stall', async () => (await a.status()).writer.stalledMs > 200, patienceMs);
+  await a.must('stop-writer');
+  assert.equal([isWritten, (await a.status()).writer], [false, null]);
+  await startWriter(nodes);
+  await written;
+});
+
+step('writers are replaced and flushed under load without an error or a difference', async () => {
+  const [a, b, c] = nodes, path = await pathOn(a, 'load'), data = randomBytes(4 * mebibyte);
+  let isDone = false;
+  const load = (async () => { while (!isDone) await writeSynced(path, data); })();
+  for (let round = 0; round < 3; round += 1) {
+    await a.must('flush', { epoch });
+    await fence(nodes);
+    await startWriter(nodes);
+  }
+  isDone = true;
+  await load;
+  assert.match((await a.call('flush', { epoch: epoch - 1 })).message, 'is gone');
+  await a.must('detach', { force: false });
+  assert.ok(areEqual(a, b) && areEqual(a, c));
+  await attach(a, 'second');
+  assert.ok(data.equals(await readFile(await pathOn(a, 'load'))));
+});
+
+step('a store that stops answering holds writes and transfers, but no status', async () => {
+  const [a, b, c] = nodes, path = await pathOn(a, 'late');
+  for (const node of nodes) await node.must('mark', { mark: 'c1', serial: 7 });
+  await a.must('flush', { epoch });
+  c.signalStore('SIGSTOP');
+  const written = writeSynced(path, randomBytes(mebibyte));
+  await until('a stall', async () => (await a.status()).writer.stalledMs > 200, patienceMs);
+  assert.not.ok((await a.call('probe', { target: await c.target(), key, timeoutMs: 200 })).ok);
+  assert.not.ok((await resync(a, c, { kind: 'ours', since: 'c1' }, { stallMs: 200 })).ok);
+  await fence([a, b]);
+  await startWriter([a, b]);
+  await written;
+  c.signalStore('SIGCONT');
+  assert.ok((await a.status()).store.marks.c1 >= mebibyte);
+});
+
+step('a killed front fails for good, and marks find what a returning copy lacks', async () => {
+  const [a, , c] = nodes, path = await pathOn(a, '');
+  process.kill(pidIn(frontRecord(a.dir, volume)), 'SIGKILL');
+  await until('the failure', async () => (await a.status()).front.failure, patienceMs);
+  await a.must('detach', { force: true });
+  await a.must('stop-writer');
+  assert.not.ok(existsSync(path));
+  await fence(nodes);
+  assert.not.ok(areEqual(a, c));
+  await c.must('publish', { since: 'c1' });
+  const { bytes, message } = await resync(a, c, { kind: 'both', since: 'c1' });
+  assert.ok(bytes >= mebibyte && bytes < sizeBytes / 4, message);
+  assert.ok(areEqual(a, c));
+});
+
+step('a restarted store has a new run and no marks, and hashes find its differences', async () => {
+  const [a, , c] = nodes, before = (await c.status()).store;
+  c.signalStore('SIGKILL');
+  await until('its end', async () => (await c.status()).store === null, patienceMs);
+  const file = await open(c.file, 'r+');
+  await file.write('damage', sizeBytes - 100);
+  await file.sync().finally(() => file.close());
+  await c.must('open-store', { copy: 'c', sizeBytes, create: true });
+  const { store } = await c.status();
+  assert.equal([store.run === before.run, store.export, store.marks, store.lastSerial], [false, null, {}, 7]);
+  await fence(nodes);
+  await a.must('mark', { mark: 'c2' });
+  await a.must('unmark', { marks: ['c1'] });
+  await c.must('publish', { since: null });
+  const { bytes, skippedBytes } = await a.must('compare', { target: await c.target(), key, since: 'c2' });
+  assert.equal([bytes, skippedBytes], [4 * mebibyte, 0]);
+  assert.is((await resync(a, c, { kind: 'hashes' }, { bytesPerSecond: 100 * mebibyte })).bytes, 4 * mebibyte);
+  assert.ok(areEqual(a, c));
+});
+
+step('another node mounts it at a larger size', async () => {
+  const [, b, c] = nodes;
+  sizeBytes *= 3;
+  await fence([b, c]);
+  await startWriter([c, b]);
+  await attach(c, 'third', true);
+  const { blocks, bsize } = await statfs(await pathOn(c, ''));
+  assert.ok(blocks * bsize > sizeBytes * 0.8);
+  assert.is(await readFile(await pathOn(c, 'held'), 'utf8'), 'held');
+});
+
+step('a copy whose disk fails is named, and fails the attachment', async () => {
+  const [, b, c] = nodes, path = await pathOn(c, 'failing');
+  // Writes beyond this size then fail with EFBIG.
+  execFileSync('prlimit', ['--fsize=1', '--pid', String(pidIn(join(volumePaths(b.dir, volume).run, 'store.json')))]);
+  const written = run('dd', ['if=/dev/zero', `of=${path}`, 'count=8', 'conv=fsync']).catch(() => undefined);
+  await until('the error', async () => (await c.status()).writer.failedNodes.includes('b'), patienceMs);
+  await written;
+  assert.not.ok((await c.call('flush', { epoch })).ok);
+  await fence([c]);
+  await startWriter([c]);
+  assert.match((await c.status()).front.failure, 'I/O error');
+});
+
+step('a copy that has shrunk is missing, and only its own id deletes it', async () => {
+  const [a] = nodes;
+  await a.must('delete-copy', { copy: 'other' });
+  assert.is((await a.status()).store.copy, 'a');
+  await a.must('close-store');
+  truncateSync(a.file, mebibyte);
+  assert.is((await a.call('open-store', { copy: 'a', sizeBytes, create: true })).reason, 'missing');
+  await a.must('delete-copy', { copy: 'a' });
+  assert.equal([existsSync(a.file), (await a.must('list')).volumes], [false, []]);
+});
+
+step('removing a peer leaves its copy, and no daemon, mount or loop device', async () => {
+  const [, , c] = nodes;
+  for (const { dir } of nodes) assert.ok(await stopReplicatedVolumes(dir, console.log));
+  const left = [readFileSync('/proc/mounts', 'utf8'), (await run('losetup')).stdout, (await run('ps', ['axww'])).stdout].join('\n');
+  assert.equal(left.split('\n').filter((line) => line.includes(root) || nodes.some(({ dir }) => line.includes(runDirectory(dir)))), []);
+  assert.ok(existsSync(c.file));
+});
+
+test.run();

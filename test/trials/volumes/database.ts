@@ -1,0 +1,122 @@
+// Three hosts on the process runtime, whose pods run this machine's PostgreSQL. Clients connect from the router.
+
+import { globSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { once } from 'node:events';
+import { removePods } from '../../../runtime/admin/remove-pods.ts';
+import { engineProblem } from '../../../runtime/storage/replicated/tools.ts';
+import { until } from '../../e2e/cluster.ts';
+import { shoalCommand, startHostCluster } from '../../e2e/host-cluster.ts';
+import { killProcessesOf } from './power.ts';
+
+const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1), patienceMs = 300_000;
+
+/** `prepare` gets each peer before its first start. */
+export async function startDatabaseCluster(prepare = (_peer) => undefined) {
+  const problem = engineProblem() ?? (postgresBin === undefined ? 'install the package postgresql' : null);
+  if (problem !== null) throw new Error(problem);
+  const flags = ['--runtime', 'process'];
+  const cluster = await startHostCluster({
+    lans: [0, 0, 0], docker: false, flags,
+    found(first, others) {
+      for (const peer of [first, ...others]) prepare(peer);
+      return first.start([...shoalCommand, 'start', ...flags]);
+    },
+  });
+  const { peers } = cluster;
+  /** Asks the first peer that answers. */
+  async function get(path) {
+    for (const peer of peers) {
+      const text = await peer.kubectl('get', '--raw', path, '--request-timeout=5s').catch(() => null);
+      if (text !== null) return JSON.parse(text);
+    }
+    throw new Error(`no peer answers ${path}`);
+  }
+  const volumes = async () => (await get('/shoal/v1/volumes')).volumes;
+  let port = 5431;
+  return {
+    ...cluster, volumes,
+    addDatabase: (name, storageClassName, storage) => addDatabase({ ...cluster, volumes }, { name, storageClassName, storage, port: port += 1 }),
+    async close() {
+      for (const peer of peers) await killProcessesOf(peer);
+      for (const { kubeconfig } of peers) await removePods(dirname(kubeconfig), console.log).catch(console.log);
+      await cluster.close();
+    },
+  };
+}
+
+async function addDatabase(cluster, options) {
+  const { name, port } = options, { peers, router } = cluster;
+  const command = (program, args) => ['env', 'PGCONNECT_TIMEOUT=2', 'PGUSER=postgres', `PGPORT=${port}`,
+    `PGHOST=${peers.map(({ ip }) => ip).join()}`, join(postgresBin, program), ...args];
+  const client = (program, ...args) => router.ok(command(program, args));
+  const psql = ['-XAtq', '--set=ON_ERROR_STOP=1', '--dbname=keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=4000'];
+  const sql = (text) => client('psql', ...psql, '--command', text);
+  await cluster.peer(1).apply(statefulSet(options));
+  await until(`database ${name}`, () => sql('select 1'), patienceMs);
+  return {
+    client, sql,
+    volume: async () => (await cluster.volumes()).find(({ claim }) => claim === `default/data-${name}-0`),
+    commitRows: () => commitRows(() => router.spawn(command('psql', psql))),
+    stop: () => cluster.peer(1).kubectl('delete', 'statefulset', name, '--cascade=foreground'),
+  };
+}
+
+/** Commits numbered rows, one at a time, on whichever host answers. */
+function commitRows(connect) {
+  const acknowledged = [], pauseMs = 20;
+  let id = 0, isStopped = false;
+  async function session() {
+    const child = connect(), closed = once(child, 'close');
+    const next = () => isStopped ? child.stdin.end()
+      : child.stdin.write(`insert into rows values (${id += 1}, repeat(md5(random()::text), 30)) returning id;\n`);
+    child.stdin.on('error', () => undefined);
+    child.stderr.resume();
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      acknowledged.push(Number(line));
+      setTimeout(next, pauseMs);
+    });
+    next();
+    await closed;
+  }
+  const ended = (async () => {
+    while (!isStopped) await session().then(() => sleep(500, undefined, { ref: false }));
+  })();
+  return {
+    acknowledged,
+    more(timeoutMs) {
+      const goal = acknowledged.length + 10;
+      return until('more commits', () => acknowledged.length >= goal, timeoutMs);
+    },
+    stop() {
+      isStopped = true;
+      return ended;
+    },
+  };
+}
+
+function statefulSet({ name, storageClassName, storage, port }) {
+  const labels = { app: name };
+  // Test hosts share their process ids, so a lock file may name a process of another host.
+  const script = `cd /data; [ -d main ] || { rm -rf new; initdb --no-sync -k -U postgres --no-locale new
+      echo host all all all trust >>new/pg_hba.conf; sync -f new; mv new main; }
+    rm -f main/postmaster.pid
+    exec postgres -D main -p ${port} -k '' -h '*' -c max_wal_size=128MB -c recovery_init_sync_method=syncfs \\
+      -c shared_memory_type=mmap -c dynamic_shared_memory_type=mmap`;
+  const container = {
+    name: 'postgres', image: 'shoal.dev/host', command: ['/bin/sh', '-ec', script], env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
+    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+  };
+  const securityContext = { runAsUser: 65534, runAsGroup: 65534 };
+  return {
+    apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name },
+    spec: {
+      selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { securityContext, containers: [container] } },
+      volumeClaimTemplates: [
+        { metadata: { name: 'data' }, spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } } },
+      ],
+    },
+  };
+}
