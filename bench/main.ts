@@ -17,6 +17,7 @@ import { member } from './member.ts';
 import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
+import { benchVolume } from './volume.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   disk: benchDisk,
@@ -30,7 +31,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
-  growth: benchGrowth,
+  growth: benchGrowth, volume: benchVolume,
   scale: benchScale, lab: benchLab,
 };
 /** These are trials now, and still run under their old command. */

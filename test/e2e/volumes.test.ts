@@ -11,6 +11,7 @@ import { apiAccessPath } from '../../cluster/objects/volumes.ts';
 import { makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { clusterTests, until } from './cluster.ts';
+import { expectReplicatedClaim, needingQemu, replicatedObjects } from './replicated-claim.ts';
 
 const docker = new Dockerode();
 const register = await needingDocker(test);
@@ -111,5 +112,10 @@ step("a private image needs its ServiceAccount's pull secret", async ({ peers: [
     await registry.stop();
   }
 }, needingRegistry(test, register));
+
+step('a replicated claim enforces its size, and is mounted again after its device has failed', async ({ peers: [peer] }) => {
+  for (const { kind, spec } of replicatedObjects(image)) await create(peer, kind, 'replicated', { spec });
+  await expectReplicatedClaim(peer.kubectlOk, peer.dir);
+}, needingQemu(test, register));
 
 test.run();

@@ -105,15 +105,15 @@ function statefulSet({ name, storageClassName, storage, port }) {
     rm -f main/postmaster.pid
     exec postgres -D main -p ${port} -k '' -h '*' -c max_wal_size=128MB -c recovery_init_sync_method=syncfs \\
       -c shared_memory_type=mmap -c dynamic_shared_memory_type=mmap`;
+  const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
   const container = {
-    name: 'postgres', image: 'shoal.dev/host', command: ['/bin/sh', '-ec', script], env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
+    name: 'postgres', image: 'shoal.dev/host', command: [...asNobody, 'sh', '-ec', script], env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
-  const securityContext = { runAsUser: 65534, runAsGroup: 65534 };
   return {
     apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name },
     spec: {
-      selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { securityContext, containers: [container] } },
+      selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [container] } },
       volumeClaimTemplates: [
         { metadata: { name: 'data' }, spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } } },
       ],
