@@ -1,40 +1,67 @@
 // Three hosts on the process runtime, whose pods run this machine's PostgreSQL. Clients connect from the router.
 
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { globSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { once } from 'node:events';
+import type { Readable } from 'node:stream';
+import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import { removePods } from '../../../runtime/admin/remove-pods.ts';
 import { engineProblem } from '../../../runtime/storage/replicated/tools.ts';
 import { until } from '../../e2e/cluster.ts';
 import { shoalCommand, startHostCluster } from '../../e2e/host-cluster.ts';
+import type { HostCluster, HostPeer } from '../../e2e/host-cluster.ts';
 import { killProcessesOf } from './power.ts';
 
-const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1), patienceMs = 300_000;
+export interface DatabaseCluster extends HostCluster {
+  volumes(): Promise<VolumeHealth[]>;
+  addDatabase(name: string, storageClassName: string, storage: string): Promise<Database>;
+}
+
+export interface Database {
+  /** Runs one of PostgreSQL's client programs. */
+  client(program: string, ...args: string[]): Promise<string>;
+  sql(text: string): Promise<string>;
+  volume(): Promise<VolumeHealth | undefined>;
+  commitRows(): Load;
+  stop(): Promise<string>;
+}
+
+export interface Load {
+  readonly acknowledged: readonly number[];
+  /** Waits for some more commits. */
+  more(timeoutMs: number): Promise<unknown>;
+  stop(): Promise<void>;
+}
+
+interface Options { readonly name: string; readonly storageClassName: string; readonly storage: string; readonly port: number }
+
+const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '', patienceMs = 300_000;
 
 /** `prepare` gets each peer before its first start. */
-export async function startDatabaseCluster(prepare = (_peer) => undefined) {
-  const problem = engineProblem() ?? (postgresBin === undefined ? 'install the package postgresql' : null);
+export async function startDatabaseCluster(prepare?: (peer: HostPeer) => unknown): Promise<DatabaseCluster> {
+  const problem = engineProblem() ?? (postgresBin === '' ? 'install the package postgresql' : null);
   if (problem !== null) throw new Error(problem);
   const flags = ['--runtime', 'process'];
   const cluster = await startHostCluster({
     lans: [0, 0, 0], docker: false, flags,
     found(first, others) {
-      for (const peer of [first, ...others]) prepare(peer);
+      for (const peer of [first, ...others]) prepare?.(peer);
       return first.start([...shoalCommand, 'start', ...flags]);
     },
   });
   const { peers } = cluster;
   /** Asks the first peer that answers. */
-  async function get(path) {
+  async function get(path: string): Promise<{ volumes: VolumeHealth[] }> {
     for (const peer of peers) {
       const text = await peer.kubectl('get', '--raw', path, '--request-timeout=5s').catch(() => null);
       if (text !== null) return JSON.parse(text);
     }
     throw new Error(`no peer answers ${path}`);
   }
-  const volumes = async () => (await get('/shoal/v1/volumes')).volumes;
+  const volumes = async (): Promise<VolumeHealth[]> => (await get('/shoal/v1/volumes')).volumes;
   let port = 5431;
   return {
     ...cluster, volumes,
@@ -47,13 +74,13 @@ export async function startDatabaseCluster(prepare = (_peer) => undefined) {
   };
 }
 
-async function addDatabase(cluster, options) {
+async function addDatabase(cluster: Omit<DatabaseCluster, 'addDatabase'>, options: Options): Promise<Database> {
   const { name, port } = options, { peers, router } = cluster;
-  const command = (program, args) => ['env', 'PGCONNECT_TIMEOUT=2', 'PGUSER=postgres', `PGPORT=${port}`,
+  const command = (program: string, args: string[]): string[] => ['env', 'PGCONNECT_TIMEOUT=2', 'PGUSER=postgres', `PGPORT=${port}`,
     `PGHOST=${peers.map(({ ip }) => ip).join()}`, join(postgresBin, program), ...args];
-  const client = (program, ...args) => router.ok(command(program, args));
+  const client = (program: string, ...args: string[]): Promise<string> => router.ok(command(program, args));
   const psql = ['-XAtq', '--set=ON_ERROR_STOP=1', '--dbname=keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=4000'];
-  const sql = (text) => client('psql', ...psql, '--command', text);
+  const sql = (text: string): Promise<string> => client('psql', ...psql, '--command', text);
   await cluster.peer(1).apply(statefulSet(options));
   await until(`database ${name}`, () => sql('select 1'), patienceMs);
   return {
@@ -65,16 +92,16 @@ async function addDatabase(cluster, options) {
 }
 
 /** Commits numbered rows, one at a time, on whichever host answers. */
-function commitRows(connect) {
-  const acknowledged = [], pauseMs = 20;
+function commitRows(connect: () => ChildProcess): Load {
+  const acknowledged: number[] = [], pauseMs = 20;
   let id = 0, isStopped = false;
-  async function session() {
+  async function session(): Promise<void> {
     const child = connect(), closed = once(child, 'close');
-    const next = () => isStopped ? child.stdin.end()
-      : child.stdin.write(`insert into rows values (${id += 1}, repeat(md5(random()::text), 30)) returning id;\n`);
-    child.stdin.on('error', () => undefined);
-    child.stderr.resume();
-    createInterface({ input: child.stdout }).on('line', (line) => {
+    const next = (): unknown => isStopped ? child.stdin?.end()
+      : child.stdin?.write(`insert into rows values (${id += 1}, repeat(md5(random()::text), 30)) returning id;\n`);
+    child.stdin?.on('error', () => undefined);
+    child.stderr?.resume();
+    createInterface({ input: child.stdout as Readable }).on('line', (line) => {
       acknowledged.push(Number(line));
       setTimeout(next, pauseMs);
     });
@@ -97,7 +124,7 @@ function commitRows(connect) {
   };
 }
 
-function statefulSet({ name, storageClassName, storage, port }) {
+function statefulSet({ name, storageClassName, storage, port }: Options): object {
   const labels = { app: name };
   // Test hosts share their process ids, so a lock file may name a process of another host.
   const script = `cd /data; [ -d main ] || { rm -rf new; initdb --no-sync -k -U postgres --no-locale new
