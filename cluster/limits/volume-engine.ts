@@ -10,7 +10,7 @@ export const volumeEngineLimits = {
   commandTimeoutMs: 60_000,
   /** Time for a killed daemon to exit. It can't while the kernel holds it in I/O. */
   exitTimeoutMs: 10_000,
-  /** Interval at which the start and the end of a process are polled. */
+  /** The shortest interval at which the start and the end of a process are polled. */
   pollMs: 5,
   /** A status waits this long for a store, and then gives what it last knew. */
   statusWaitMs: 200,

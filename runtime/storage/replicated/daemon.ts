@@ -112,10 +112,11 @@ function writeRecord(daemon: Daemon, record: ProcessIdentity): void {
 
 /** Resolves to false if the time ran out. */
 export async function poll(condition: () => boolean | Promise<boolean>, timeoutMs: number): Promise<boolean> {
-  const endMs = performance.now() + timeoutMs;
+  const startMs = performance.now();
   while (!await condition()) {
-    if (performance.now() > endMs) return false;
-    await sleep(volumeEngineLimits.pollMs);
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > timeoutMs) return false;
+    await sleep(Math.max(volumeEngineLimits.pollMs, waitedMs / 10));
   }
   return true;
 }
