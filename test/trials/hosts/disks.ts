@@ -1,7 +1,7 @@
 // A disk of its own for a peer's data directory: ext4 on a loop device, which can stall or lose power.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: nothing more reaches the device, not even the journal. */
@@ -23,6 +23,9 @@ export function mountDisk(peer, size = '1G') {
     /** Whatever used the disk must have exited. */
     powerOn() {
       execFileSync('umount', ['--recursive', dir]);
+      // Other mount namespaces may keep the dead file system, and mounting its image again would bring that back.
+      execFileSync('cp', ['--sparse=always', image, `${image}~`]);
+      renameSync(`${image}~`, image);
       mount();
     },
   };
