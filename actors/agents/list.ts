@@ -2,6 +2,7 @@
 
 import type { AgentFactory } from './agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
+import { createImageAgent } from './images/agent.ts';
 import { createClaimMeter } from './pod/volumes/claim-meter.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
@@ -14,5 +15,6 @@ export const agentFactories: readonly AgentFactory[] = [
   createServiceAgent,
   createReclaimer,
   createClaimMeter,
+  createImageAgent,
   createReplicatedVolumeAgent,
 ];

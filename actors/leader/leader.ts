@@ -24,6 +24,7 @@ import { endpointSliceController } from './controllers/endpoints/endpointslice.t
 import { eventController } from './controllers/event-ttl.ts';
 import { defaultFlowsController } from './controllers/flows.ts';
 import { garbageController } from './controllers/garbage.ts';
+import { imageController } from './controllers/images/controller.ts';
 import { jobController } from './controllers/job/controller.ts';
 import { strandedController } from './controllers/job/stranded.ts';
 import { ttlController } from './controllers/job/ttl.ts';
@@ -106,6 +107,7 @@ const definitions: readonly ControllerDefinition[] = [
   ephemeralClaimController,
   volumeMatchingController,
   persistentVolumeController,
+  imageController,
   cronJobController,
   jobController,
   strandedController,

@@ -10,6 +10,7 @@ import { resources, serviceNameLabel } from '../objects/objects.ts';
 import { volumeRecords } from '../objects/replicated-volume.ts';
 import { tokenKeysResource } from '../objects/service-account.ts';
 import { storage } from '../objects/storage.ts';
+import { storedImages } from '../objects/stored-images.ts';
 import type { Pod } from '../objects/types.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
@@ -41,7 +42,7 @@ export const nobody: Concerns = {
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
-  networkPolicies, resources.namespaces, volumeRecords, storage.classes, floatingIps,
+  networkPolicies, resources.namespaces, storedImages, volumeRecords, storage.classes, floatingIps,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {

@@ -16,6 +16,7 @@ import { addCompletion } from './completion.ts';
 import type { DashboardFlags } from './dashboard.ts';
 import type { DevFlags } from './dev.ts';
 import { addHostCommands } from './host-commands.ts';
+import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
 import { leave } from './leave.ts';
 import { recover } from './recover.ts';
@@ -175,6 +176,8 @@ program.command('dev').description('run a development cluster of several peers o
   .action(async (flags: DevFlags) => (await import('./dev.ts')).dev(flags));
 
 addUpgrade(program, clientFlags);
+
+addImageCommands(program, clientFlags);
 
 addIngress(program).forEach(clientFlags);
 

@@ -5,6 +5,7 @@ import { test } from 'uvu';
 import { printLogs, startHostCluster } from './host-cluster.ts';
 import { needingHosts } from './hosts.ts';
 import { applicationTests } from './three-hosts/applications.ts';
+import { imageTests } from './three-hosts/images.ts';
 import { isolationTests } from './three-hosts/isolation.ts';
 import { networkFaultTests, podNetworkTests, serviceTests } from './three-hosts/network.ts';
 
@@ -38,6 +39,7 @@ podNetworkTests(clusterTest);
 serviceTests(clusterTest);
 isolationTests(clusterTest);
 applicationTests(clusterTest);
+imageTests(clusterTest);
 networkFaultTests(clusterTest);
 
 test.run();

@@ -1,0 +1,80 @@
+// Assigns each pushed image to nodes, replaces the copies of lost nodes, and removes images that nothing names.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { limits } from '../../../../cluster/limits.ts';
+import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
+import { domainLabels } from '../../../../cluster/log/domains.ts';
+import { conditionOf } from '../../../../cluster/objects/conditions.ts';
+import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { imageKey, storedImages } from '../../../../cluster/objects/stored-images.ts';
+import type { StoredImage } from '../../../../cluster/objects/stored-images.ts';
+import { isAhead, parseTime } from '../../../../cluster/objects/time.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { imagesIn, isReachable, storeNodes, tagsIn, usesByPods, usesByWorkloads } from '../../../../cluster/state/images.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
+import { nothing } from '../controller.ts';
+import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { place } from './placement.ts';
+import type { Candidate } from './placement.ts';
+
+const { absenceMsMax, untaggedKeptMs } = imageStoreLimits;
+/** One key for all images, because finding the unused ones reads every pod and workload. */
+const untaggedKey = 'images/untagged';
+const untaggedCheckMs = untaggedKeptMs / 6;
+
+export const imageController: ControllerDefinition = {
+  name: 'image-store',
+  component: 'image-store-controller',
+  keysOf(state, change) {
+    const { resource } = splitKey(change.key);
+    if (resource === storedImages) return change.type === 'ADDED' ? [change.key, untaggedKey] : [change.key];
+    return resource === resources.nodes && imagesIn(state).length > 0 && affectsPlacement(change) ? imageKeys(state) : [];
+  },
+  allKeys: (state) => (imagesIn(state).length === 0 ? [] : [...imageKeys(state), untaggedKey]),
+  reconcile: (state, key, context) => (key === untaggedKey ? removeUnused(state, context) : assign(state, key as ObjectKey, context)),
+};
+
+const imageKeys = (state: State): string[] => imagesIn(state).map(({ digest }) => imageKey(digest));
+
+const affectsPlacement = ({ type, object, previous }: Change): boolean =>
+  type !== 'MODIFIED' || isReachable(object as Node) !== isReachable(previous as Node);
+
+function assign(state: State, key: ObjectKey, { nowWallMs }: ReconcileContext): Reconciliation {
+  const image = get<StoredImage>(state, key);
+  if (image === null) return nothing;
+  const nodes = storeNodes(state), next = { ...image, ...place(image, nodes.map((node) => candidateOf(node, nowWallMs))) };
+  if (!sameContent(next, image)) return { steps: [{ ops: [updateOp(storedImages, image, next)] }] };
+  const waits = nodes.filter((node) => image.assigned.includes(node.metadata.name) && !isReachable(node))
+    .map((node) => patienceLeftMs(node, nowWallMs));
+  return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: Math.min(...waits) };
+}
+
+function candidateOf(node: Node, nowWallMs: number): Candidate {
+  const { name, labels } = node.metadata;
+  return {
+    name,
+    status: isReachable(node) ? 'up' : patienceLeftMs(node, nowWallMs) > 0 ? 'away' : 'lost',
+    domains: domainLabels.map((label) => labels?.[label] ?? ''),
+    isShortOfDisk: conditionOf(node.status?.conditions, 'DiskPressure')?.status === 'True',
+  };
+}
+
+/** A time in the future comes from a leader whose clock was wrong, and must not put off the repair. */
+function patienceLeftMs(node: Node, nowWallMs: number): number {
+  const sinceMs = parseTime(conditionOf(node.status?.conditions, 'Ready')?.lastTransitionTime) ?? 0;
+  return isAhead(sinceMs, nowWallMs) ? 0 : sinceMs + absenceMsMax - nowWallMs;
+}
+
+function removeUnused(state: State, { nowWallMs }: ReconcileContext): Reconciliation {
+  if (imagesIn(state).length === 0) return nothing;
+  const tagged = new Set(tagsIn(state).map(({ digest }) => digest));
+  const expired = imagesIn(state).filter(({ digest, touchedAt }) =>
+    !tagged.has(digest) && nowWallMs >= (parseTime(touchedAt) ?? 0) + untaggedKeptMs);
+  const pinned = new Set(expired.length === 0 ? [] : [...usesByPods(state), ...usesByWorkloads(state)].map(({ name }) => name.digest));
+  const ops = expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image));
+  return { steps: ops.length === 0 ? [] : [{ ops: ops.slice(0, limits.collectedPerCommand) }], requeueAfterMs: untaggedCheckMs };
+}

@@ -1,0 +1,105 @@
+// Pushes one image: sends the blobs that the cluster lacks, waits for its copies, and only then moves its tags.
+//
+// Every step is safe to repeat. If the peer fails, the push starts again on the next and skips what has arrived.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fullName, shortName } from '../../../cluster/objects/image-name.ts';
+import type { ImageName } from '../../../cluster/objects/image-name.ts';
+import { blobsOf, bytesOf } from '../../../cluster/objects/stored-images.ts';
+import type { Build, ImageBlob } from '../../../cluster/objects/stored-images.ts';
+import { repositoryPath } from '../../../cluster/protocol/image-store.ts';
+import type { MissingBlobs, NewImage, PushedImage } from '../../../cluster/protocol/image-store.ts';
+import type { Endpoint } from '../../client/kubeconfig.ts';
+import { compressed, isDamage } from '../../engines/images/store/streams.ts';
+import type { Chunks } from '../../engines/images/store/streams.ts';
+import { PeerFailure, storeClient } from './store-client.ts';
+import type { Post } from './store-client.ts';
+
+export interface Push {
+  /** Each has a tag. */
+  readonly names: readonly [ImageName, ...ImageName[]];
+  readonly builds: readonly Build[];
+  read(blob: ImageBlob): Chunks;
+  /** Succeed with this many copies. By default, with as many as the nodes that are up can hold. */
+  readonly copiesMin?: number | undefined;
+  report(event: PushEvent): void;
+}
+
+/** Sizes are uncompressed. */
+export type PushEvent =
+  | { readonly type: 'sending'; readonly doneBytes: number; readonly totalBytes: number }
+  | { readonly type: 'sent'; readonly layers: number; readonly ofLayers: number; readonly wireBytes: number }
+  | { readonly type: 'copying'; readonly image: PushedImage }
+  | { readonly type: 'retrying'; readonly reason: string };
+
+/** Enough attempts, a second apart, to outlast an election. */
+const attemptsMin = 6, retryMs = 1_000;
+const pollMsMin = 100, pollMsMax = 2_000;
+/** The leader needs a moment to replace a node that has failed, and to notice that a source has died. */
+const failurePatienceMs = 3_000;
+/** No node was even assigned in this time, so the leader's controller isn't working. */
+const idleMsMax = 60_000;
+
+export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedImage> {
+  const { servers } = endpoint;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await pushThrough(storeClient(endpoint, servers[attempt % servers.length] ?? ''), push);
+    } catch (error) {
+      if (isDamage(error)) throw new Error(`the archive is damaged: ${(error as Error).message}`);
+      const attemptsMax = error instanceof PeerFailure && error.status === 507 ? servers.length : Math.max(attemptsMin, servers.length);
+      if (!(error instanceof PeerFailure) || attempt + 1 >= attemptsMax) throw error;
+      push.report({ type: 'retrying', reason: error.message });
+      if (attempt + 1 >= servers.length) await sleep(retryMs);
+    }
+  }
+}
+
+async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
+  const [first] = push.names, path = repositoryPath(first.repository);
+  const uploadedTo = await upload(post, path, push);
+  const builds = push.builds.map(({ platform, config, layers }) => ({ platform, config, layers }));
+  const image = await awaitCopies(post, await post<PushedImage>(path, { builds, uploadedTo } satisfies NewImage), push);
+  for (const { repository, tag } of push.names) await post(`${repositoryPath(repository)}?digest=${image.digest}&tag=${tag}`);
+  return image;
+}
+
+/** Returns the nodes that took part. */
+async function upload(post: Post, path: string, { builds, read, report }: Push): Promise<string[]> {
+  const { node, missing } = await post<MissingBlobs>(`${path}?missing`, { blobs: blobsOf(builds) });
+  const nodes = new Set([node]), totalBytes = bytesOf(missing);
+  let doneBytes = 0, wireBytes = 0;
+  for (const blob of missing) {
+    const data = counted(read(blob), (bytes) => report({ type: 'sending', doneBytes: doneBytes += bytes, totalBytes }));
+    const body = counted(compressed(data), (bytes) => { wireBytes += bytes; });
+    nodes.add((await post<{ node: string }>(`${path}?blob=${blob.digest}&size=${blob.size}`, body)).node);
+  }
+  const layers = new Set(builds.flatMap((build) => build.layers.map(({ digest }) => digest)));
+  report({ type: 'sent', layers: missing.filter(({ digest }) => layers.has(digest)).length, ofLayers: layers.size, wireBytes });
+  return [...nodes];
+}
+
+async function* counted(chunks: Chunks, count: (bytes: number) => void): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) {
+    count(chunk.length);
+    yield chunk;
+  }
+}
+
+async function awaitCopies(post: Post, created: PushedImage, { names: [name], copiesMin = Infinity, report }: Push): Promise<PushedImage> {
+  let image = created, workingAtMs = performance.now();
+  for (let pollMs = pollMsMin; image.copies.length < Math.min(copiesMin, image.copiesPossible); pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
+    report({ type: 'copying', image });
+    const { pending, failures, copies, copiesPossible } = image;
+    if (pending.some((node) => !failures.some((failure) => failure.node === node))) workingAtMs = performance.now();
+    if (performance.now() - workingAtMs > (pending.length > 0 ? failurePatienceMs : idleMsMax)) {
+      const reasons = failures.map(({ node, message }) => `${node}: ${message}`).join('; ') || 'no node is making one; see `shoal status`';
+      const remedy = copies.length === 0 ? 'push again' : `push again, or accept that with --min-copies ${copies.length}`;
+      throw new Error(`${shortName(fullName(name))} was not tagged, because it has only ${copies.length} of ${copiesPossible} copies `
+        + `(${reasons}); ${remedy}`);
+    }
+    await sleep(pollMs);
+    image = await post<PushedImage>(`${repositoryPath(name.repository)}?digest=${image.digest}`);
+  }
+  return image;
+}
