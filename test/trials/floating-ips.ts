@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { assert } from '../../cluster/assert.ts';
 import { printTable } from '../../bench/figures.ts';
 import { until } from '../e2e/cluster.ts';
 import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
@@ -72,8 +71,9 @@ try {
   await measure('cable pulled (Local)', 'default/httpd', (peer) => peer.cut(), (peer) => peer.heal());
   await measure('peer paused', null, (peer) => signal(peer, 'SIGSTOP'), (peer) => signal(peer, 'SIGCONT'));
   await measure('peer killed', null, (peer) => peer.stop('SIGKILL'), (peer) => peer.start());
-  const held = (await Promise.all(cluster.peers.map((peer) => peer.ok(['ip', '-4', 'address'])))).join().match(/eth0:shoal/g);
-  assert(held?.length === 3, `three addresses are held ${held?.length} times`);
+  await healthy();
+  const held = async () => (await Promise.all(cluster.peers.map((peer) => peer.ok(['ip', '-4', 'address'])))).join().match(/eth0:shoal/g);
+  await until('one holder for each address', async () => (await held())?.length === 3, 10_000);
 } catch (error) {
   printLogs(cluster.peers);
   throw error;

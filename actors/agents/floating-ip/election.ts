@@ -23,9 +23,10 @@ export type Observer = Pick<PeerServices, 'state' | 'liveness' | 'isStale'>;
 /** A suspected member counts as absent: waiting for its death to be confirmed would double the outage. */
 export function fitnessOf(observer: Observer, peer: PeerId): Fitness {
   const { status, beat, stranger } = observer.liveness(peer);
-  if (status !== 'alive' || stranger === true) return fitness.absent;
-  // Members count as alive at first. A peer that has given up on finding a leader would have heard from them by now.
-  if (beat === null) return observer.isStale?.() === true ? fitness.absent : fitness.ready;
+  // A peer that has just started may suspect the others only because it has not connected to them yet.
+  const isGone = observer.isStale?.() === true ? status === 'dead' : status !== 'alive';
+  if (isGone || stranger === true) return fitness.absent;
+  if (beat === null) return fitness.ready;
   if (beat.reason === stoppingReason) return fitness.absent;
   if (beat.ready) return fitness.ready;
   return checksIn(beat.reason).join() === 'log' ? fitness.withoutLog : fitness.notReady;

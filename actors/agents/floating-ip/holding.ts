@@ -41,7 +41,9 @@ export function createAddressHolder(services: PeerServices, port: FloatingIpPort
       entry.announceAtMs = entry.announceAtMs.filter((atMs) => atMs > nowMs);
     }
     const isDue = held.size > 0 && nowMs >= renewedAtMs + renewMs;
-    if (isDue || announce.length > 0 || addresses().join() !== applied) {
+    // What the last run has left stays until this one holds something or has caught up.
+    const isUndecided = applied === null && held.size === 0 && services.isStale?.() === true;
+    if (!isUndecided && (isDue || announce.length > 0 || addresses().join() !== applied)) {
       port.hold({ addresses: addresses(), lifetimeSeconds, announce });
       applied = addresses().join();
       renewedAtMs = nowMs;

@@ -1,7 +1,8 @@
-// The settings of floating addresses, and the commands that put them on a host.
+// The settings of floating addresses, who counts as a holder, and the commands that put them on a host.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { fitness, fitnessOf } from '../../../../actors/agents/floating-ip/election.ts';
 import { addressesIn, floatingIpSettingsError, formatRanges, parseRanges } from '../../../../cluster/objects/floating-ip-settings.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { addressCommands, lanDeviceOf } from '../../../../runtime/network/floating-ip/addresses.ts';
@@ -27,6 +28,12 @@ test('a damaged range is refused, or survives being written and read again', () 
     assert.equal(parseRanges(formatRanges(ranges)), ranges);
     assert.is(new Set(addressesIn(ranges)).size, addressesIn(ranges).length);
   }
+});
+
+test('a peer that has not caught up takes over only from a dead member', () => {
+  const seen = (status, isStale) => fitnessOf({ liveness: () => ({ status, beat: null }), isStale: () => isStale }, 'other');
+  assert.equal([seen('alive', true), seen('suspect', true), seen('dead', true), seen('suspect', false)],
+    [fitness.ready, fitness.ready, fitness.absent, fitness.absent]);
 });
 
 test('an address goes on the Ethernet interface of its LAN', () => {
