@@ -107,6 +107,7 @@ export const oracles = {
   'preferences-count': 'a pod goes to a node that it clearly prefers, if it fits there',
   'services-as-told': 'routes, load balancer addresses and endpoints follow from Services and pods',
   'avoids-broken-paths': 'a node soon stops routing to endpoints that it can\'t reach',
+  'addresses-float': 'a floating address has one owner, and clients reach it at one healthy node of its LAN',
   'policies-hold': 'a node lets through exactly the connections that the NetworkPolicies allow',
   'claims-as-told': 'a claim gets a volume that fits, stays while it is used, and is reclaimed by its policy',
   'data-is-not-invented': 'a volume whose data has gone missing is not created again, empty',

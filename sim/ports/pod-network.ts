@@ -1,7 +1,8 @@
 // The pod network port of the simulator: a node's plan, and the addresses that it hands out.
 
-import { formatAddress } from '../../cluster/objects/ipv4.ts';
+import { formatAddress, parseAddress, subnetAround } from '../../cluster/objects/ipv4.ts';
 import { defaultNetworkConfig, networkConfigObject } from '../../cluster/objects/network-config.ts';
+import type { Lan } from '../../cluster/objects/node-lans.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 
 export interface SimPodNetwork {
@@ -25,7 +26,7 @@ const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6
 export function createSimPodNetwork(hasHost = false): SimPodNetwork {
   let plan: NetworkPlan | null = null, next = 0;
   return {
-    port: { configure(given) { plan = given; }, ...hasHost && onRealHost },
+    port: { configure(given) { plan = given; }, lans: () => lansIn(plan), ...hasHost && onRealHost },
     plan: () => plan,
     allocate(inUse) {
       const subnet = plan?.self?.subnet;
@@ -39,4 +40,11 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
     },
     powerOff() { plan = null; },
   };
+}
+
+/** Each host is on the /16 around its address. Only floating addresses depend on that here. */
+function lansIn(plan: NetworkPlan | null): readonly Lan[] | null {
+  const address = plan?.self?.address ?? '', number = parseAddress(address);
+  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange) === undefined) return null;
+  return [{ range: subnetAround(number, 16), address }];
 }

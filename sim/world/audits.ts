@@ -93,7 +93,7 @@ function clocksOf({ clocks, faults }: FaultPlan): Pick<AuditContext, 'drift' | '
   return { drift: Math.max(...rates), hasTrueClocks: !isSet && rates.every((rate) => rate === 0) };
 }
 
-function simNode({ plan, heap, paths }: World, machine: Machine): SimNode {
+function simNode({ plan, heap, paths, lan }: World, machine: Machine): SimNode {
   const { name, host, storage, pressure, number } = machine;
   const hits = (fault: Fault): boolean => 'peer' in fault && fault.peer === number;
   return {
@@ -103,6 +103,8 @@ function simNode({ plan, heap, paths }: World, machine: Machine): SimNode {
     view: () => machine.life && viewOfState(machine.life.peer.state()),
     isRunning: () => machine.life?.paused === false && machine.life.peer.phase() === 'running',
     reaches: (other) => paths.carries(name, other),
+    floatingIps: () => lan.heldBy(name),
+    isReachedAt: (ip) => lan.reached(ip) === name,
     hasLeader: () => (machine.life?.peer.log().leader ?? null) !== null,
     suffered: (kinds, sinceMs) => plan.faults.some((fault) =>
       kinds.includes(fault.kind) && hits(fault) && fault.atMs <= heap.nowMs() && fault.atMs + fault.forMs >= sinceMs),

@@ -33,6 +33,7 @@ import type { SimDisk } from '../ports/disk.ts';
 import { createSimDns } from '../ports/dns.ts';
 import type { SimDns } from '../ports/dns.ts';
 import type { SimNetwork } from '../ports/network.ts';
+import type { SimLan } from '../ports/floating-ip.ts';
 import type { SimPaths } from '../ports/paths.ts';
 import type { SimTrace } from '../ports/trace.ts';
 import { createSimOutbound } from '../ports/outbound.ts';
@@ -149,6 +150,7 @@ export interface MachineWorld {
   readonly scheduler: SimScheduler;
   readonly network: SimNetwork;
   readonly paths?: SimPaths;
+  readonly lan?: SimLan;
   readonly replication: SimReplication;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
@@ -275,6 +277,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   }, deliver);
   const ports: Ports = {
     ...paths && { paths },
+    ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),

@@ -22,6 +22,8 @@ import { createHeap } from '../ports/heap.ts';
 import type { SimHeap } from '../ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
+import { createSimLan } from '../ports/floating-ip.ts';
+import type { SimLan } from '../ports/floating-ip.ts';
 import { createSimPaths } from '../ports/paths.ts';
 import type { SimPaths } from '../ports/paths.ts';
 import { boot, createMachine, halt } from './machine.ts';
@@ -48,6 +50,7 @@ export interface World {
   readonly heap: SimHeap;
   readonly network: SimNetwork;
   readonly paths: SimPaths;
+  readonly lan: SimLan;
   readonly replication: SimReplication;
   readonly checker: Checker;
   readonly trace: SimTrace;
@@ -113,7 +116,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const witness = options.witness ?? null;
   let observer: Observer | null = null;
   const network = createNetwork(heap, plan.seed, plan.links, witness);
-  const paths = createSimPaths(heap, network.passes);
+  const paths = createSimPaths(heap, network.passes), lan = createSimLan(heap, network.passes);
   const trace = createTrace(heap.nowMs, (note) => {
     checker.noted(note);
     observer?.noted(note);
@@ -131,7 +134,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const levels = createLevelCheck(report, heap.nowMs);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const inner: MachineWorld = {
-    report, levels, paths, replication, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, replication, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)
@@ -224,7 +227,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   }
 
   const world: World = {
-    plan, heap, network, paths, replication, checker, trace, machines, machine, start, report, inForce,
+    plan, heap, network, paths, lan, replication, checker, trace, machines, machine, start, report, inForce,
     layLinks: () => links.lay(inForce, heap.nowMs()),
     replace(number, name) {
       assert(machine(number).life === null, `${machine(number).name} still runs`);
@@ -238,6 +241,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       const one = machine(number);
       halt(inner, one);
       if (power) for (const part of [one.host, one.storage, one.traffic, one.engine, one.podNetwork]) part.powerOff();
+      if (power) lan.powerOff(one.name);
     },
     observe(next) { observer = next; },
     servers: inner.servers,

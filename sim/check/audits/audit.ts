@@ -72,6 +72,10 @@ export interface SimNode {
   hasLeader(): boolean;
   /** Whether its pods can talk to those of another node. */
   reaches(other: string): boolean;
+  /** The floating addresses that it answers for. */
+  floatingIps(): readonly string[];
+  /** Whether a client on the LAN that uses this address gets to it. */
+  isReachedAt(ip: string): boolean;
   /** Whether the plan has a fault of these kinds on this machine at some time from `sinceMs` until now. */
   suffered(kinds: readonly Fault['kind'][], sinceMs: number): boolean;
 }

@@ -10,6 +10,7 @@ import { auditDaemonSets } from './daemon-sets.ts';
 import { auditEvictions } from './evictions.ts';
 import { auditFailover } from './failover.ts';
 import { auditFencing } from './fencing.ts';
+import { auditFloatingIps } from './floating-ips.ts';
 import { auditIdentities } from './identities.ts';
 import { auditJobPolicies } from './job-policies.ts';
 import { auditMounts } from './mounts.ts';
@@ -24,7 +25,7 @@ import { auditStatefulSets } from './stateful-sets.ts';
 export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditStatefulSets, auditDaemonSets, auditJobPolicies, auditCronJobs, auditAutoscalers,
   auditFailover, auditFencing, auditPlacement,
-  auditServices, auditNetworkPolicies, auditPaths,
+  auditServices, auditNetworkPolicies, auditPaths, auditFloatingIps,
   auditClaims, auditMounts, auditReplicatedVolumes,
   auditContainerSpecs, auditContainerLives, auditEvictions,
   auditIdentities, auditScratchObjects,

@@ -96,11 +96,18 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
   return null;
 }
 
-const ingressOf = ({ status }: Service): readonly string[] =>
+export const ingressOf = ({ status }: Service): readonly string[] =>
   sorted((status?.loadBalancer?.ingress ?? []).map(({ ip = '' }) => ip));
 
 /** The `balancer` user plays another load balancer controller, with addresses of its own. */
-const hasOtherBalancer = (service: Service): boolean => ingressOf(service).some((ip) => isInRange(ip, '192.0.2.0/24'));
+export const hasOtherBalancer = (service: Service): boolean => ingressOf(service).some((ip) => isInRange(ip, '192.0.2.0/24'));
+
+/** Its address should come from the load balancer range. Those that users ask for outside it are in 198.51.100.0/24. */
+export function usesRange(view: View, { spec }: Service): boolean {
+  const { loadBalancerRange, loadBalancer } = view.get<ConfigMap>(resources.configMaps, 'kube-system', 'shoal-network')?.data ?? {};
+  return loadBalancerRange !== undefined && loadBalancer !== 'none' && spec.type === 'LoadBalancer'
+    && spec.loadBalancerClass === undefined && spec.loadBalancerIP?.startsWith('10.0.') !== false;
+}
 
 function wrongBalancer(view: View, service: Service): string | null {
   const { spec } = service, subject = `Service ${nameOf(service)}`, services = view.list<Service>(resources.services);
@@ -111,7 +118,7 @@ function wrongBalancer(view: View, service: Service): string | null {
   if (needsHealthCheck && (!spec.healthCheckNodePort || sharing.length > 1)) {
     return `${subject} has no health check port of its own`;
   }
-  if (hasOtherBalancer(service)) return null;
+  if (hasOtherBalancer(service) || usesRange(view, service)) return null;
   const portsOf = (each: Service): readonly string[] =>
     (each.spec.ports ?? []).map(({ port, protocol }) => `${port}/${protocol} ${each.spec.loadBalancerIP}`);
   const isTaken = services.filter((other) => !hasOtherBalancer(other)).some((other) =>
