@@ -53,6 +53,8 @@ export const replicatedLimits = {
   idlePollMs: 5_000,
   /** A writer that has stalled for this long probes its stores, which get as long again to answer. */
   stallMs: 2_000,
+  /** A writer that stalls for this long is replaced, even if its stores answer the probes. */
+  writerStallMsMax: 30_000,
   /** A resync that makes no progress for this long fails. */
   resyncStallMs: 10_000,
   /** For calls to the engine that move no data. Reserving a large file is the slowest. */

@@ -37,7 +37,7 @@ export interface VolumeRecord extends KubeObject {
   readonly mark: number;
   /** The latest mark at which the in-sync copies agreed; 0 if no writer has ever run. */
   readonly checkpoint: number;
-  /** No writer can have run since the in-sync copies were last made equal and flushed. */
+  /** No writer can have run since the in-sync copies were last made equal. */
   readonly identical: boolean;
   /** How many copies, sessions and attachments have been named. */
   readonly serial: number;
@@ -121,7 +121,7 @@ export interface AttachmentReport {
   readonly message: string;
   /** The epoch to which the remaining fields refer. */
   readonly epoch: number;
-  /** The writer is gone, or can't complete a checkpoint. */
+  /** The writer is gone or stuck, or can't complete a checkpoint. */
   readonly needsEpoch: boolean;
   /** Stores that fail or don't answer the writer. */
   readonly faults: readonly { readonly node: string; readonly message: string }[];

@@ -9,12 +9,13 @@ import { networkMutants } from './network.ts';
 import { raftMutants } from './raft.ts';
 import { retryMutants } from './retries.ts';
 import { schedulerMutants } from './scheduler.ts';
+import { volumeMutants } from './volumes.ts';
 import { workloadMutants } from './workloads.ts';
 import { upgradeMutants } from './upgrade.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
-  ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants,
+  ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -51,7 +51,9 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
 function attachmentReport({ memory: { device, writer, writerEpoch }, status }: View, record: VolumeRecord): AttachmentReport {
   const { state, message } = device, { epoch, faults, flushed } = writer;
   const hasLostWriter = isOpen(record) && writerEpoch >= epoch && status.writer?.epoch !== epoch && state !== 'released' && state !== 'failed';
-  const report = { state, message, epoch, faults, flushed, needsEpoch: hasLostWriter || writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax };
+  const isStuck = writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax
+    || (status.writer?.epoch === epoch && status.writer.stalledMs >= replicatedLimits.writerStallMsMax);
+  const report = { state, message, epoch, faults, flushed, needsEpoch: hasLostWriter || isStuck };
   // A new epoch alone is not worth a write, which would only delay those that the epoch waits for.
   const known = record.attachment?.report, hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
   return known && known.epoch !== epoch && !hasNews ? { ...known, state, message } : report;

@@ -153,7 +153,7 @@ function unreclaimed(view: View, volume: PersistentVolume, isUp: (node: string |
   const { claimRef, persistentVolumeReclaimPolicy: policy, csi } = volume.spec, phase = volume.status?.phase;
   const claim = view.get<PersistentVolumeClaim>(storage.claims, claimRef?.namespace, claimRef?.name);
   if (claimRef?.uid !== undefined && claim?.metadata.uid === claimRef.uid) return null;
-  if (csi !== undefined && !isUp(csi.volumeAttributes?.['node'])) return null;
+  if (csi?.volumeAttributes !== undefined && !isUp(csi.volumeAttributes?.['node'])) return null;
   const wanted = claimRef?.uid === undefined ? 'Available' : policy === 'Retain' ? 'Released'
     : csi === undefined ? 'Failed' : 'gone';
   return phase === wanted && !isDeleting(volume) ? null
@@ -172,6 +172,7 @@ function unfinished(view: View, claim: PersistentVolumeClaim): string | null {
   }
   const volume = view.get<PersistentVolume>(storage.volumes, '', claim.spec.volumeName);
   if (claim.status?.phase === 'Bound') {
+    if (claim.status.conditions?.some(({ type }) => type === 'FileSystemResizePending')) return null;
     return volume?.spec.csi !== undefined && bytesOf(claim.status.capacity?.['storage']) < requestOf(claim)
       ? `${subject} has not been expanded to the size it requests` : null;
   }

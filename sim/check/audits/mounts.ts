@@ -1,6 +1,7 @@
 // What a node mounts into containers, and that the files follow their sources (docs/storage.md, docs/dns.md).
 
 import { resources } from '../../../cluster/objects/objects.ts';
+import { replicatedProvisioner } from '../../../cluster/objects/replicated-class.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { PodDnsSpec } from '../../../cluster/objects/pod-dns.ts';
@@ -109,6 +110,8 @@ function pathOf(
   const bound = view.get<PersistentVolume>(storage.volumes, '', claim?.spec.volumeName)?.spec;
   if (claimName !== undefined && bound === undefined) return null;
   const { nfs, hostPath } = bound ?? volume, directory = hostPath ?? bound?.local;
+  // Its path names the attachment. The checks of replicated volumes judge what it holds.
+  if (bound?.csi?.driver === replicatedProvisioner) return null;
   if (bound?.csi !== undefined) return `/volumes/${bound.csi.volumeHandle}`;
   if (nfs !== undefined) return `/nfs/${nfs.server}${nfs.path}`;
   if (directory !== undefined) return `/host${directory.path}`;

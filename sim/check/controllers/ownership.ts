@@ -7,6 +7,8 @@ import { floatingIps } from '../../../cluster/objects/floating-ip.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
 import type { KubeEvent, KubeObject, Node, Pod, Secret } from '../../../cluster/objects/types.ts';
@@ -70,6 +72,8 @@ export function createOwnershipOracle(
       const { spec, status } = before as PersistentVolume;
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
     }
+    if (resource === volumeRecords) return (before as VolumeRecord).copies.length === 0 ? 'its copies are deleted' : null;
+    if (resource === storageNodes) return 'its node reports again if it is there';
     if (resource === resources.leases) {
       const podName = before.metadata.annotations?.[fencedPodAnnotation];
       const pod = get<Pod>(state, `${resources.pods}/${podName}` as ObjectKey);

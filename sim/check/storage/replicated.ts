@@ -104,7 +104,8 @@ export function createReplicationCheck(report: Report, fileOf: (volume: string, 
     if (record.phase !== 'open' || before?.phase !== 'marking') return;
     const members = record.copies.filter(({ role }) => role === 'member');
     const contents = members.flatMap((copy) => fileOf(name, copy) ?? []).flatMap(({ blocks, durable }) => [blocks.join(), durable.join()]);
-    if (new Set(contents).size > 1) report('copies-are-equal', `epoch ${epoch} of volume ${name} opened on copies that differ: ${contents.join(' | ')}`);
+    // A single copy is not resynced, and so not flushed either.
+    if (members.length > 1 && new Set(contents).size > 1) report('copies-are-equal', `epoch ${epoch} of volume ${name} opened on copies that differ: ${contents.join(' | ')}`);
     if (members.length < record.requiredCopies) {
       report('copies-are-equal', `epoch ${epoch} of volume ${name} opened on ${members.length} copies, but writes need ${record.requiredCopies}`);
     }

@@ -79,7 +79,8 @@ export function createFileSystem(
     },
     mount(path, reply) {
       if (front.path !== null) return reply({ ok: true });
-      front.submit({ type: 'read' }, (blocks) => {
+      // Like ext4, it flushes what it has found before it relies on that.
+      flush((flushed) => !flushed.ok ? reply(flushed) : front.submit({ type: 'read' }, (blocks) => {
         if (blocks === null) return reply(ioError);
         if (front.path !== null) return reply({ ok: true });
         witness.mounted(blocks);
@@ -87,7 +88,7 @@ export function createFileSystem(
         front.path = path;
         burst();
         reply({ ok: true });
-      });
+      }));
     },
     sync(reply) {
       if (busy.size === 0) flush(reply);
