@@ -37,14 +37,15 @@ function application(name: string, replicas: number, startSeconds: number, data:
 }
 
 export async function benchRehearse(): Promise<void> {
-  const manifests = Array.from({ length: 40 }, (_, i) => application(`app-${i}`, 5, 0, i === 0));
-  const startedMs = performance.now(), before = process.cpuUsage();
-  const nodes = [{ count: 10, zones: ['a', 'b', 'c'] }];
-  const { trials, applications } = await rehearse({ nodes, manifests }, { fixes: false });
-  const { user, system } = process.cpuUsage(before);
-  const pods = applications.reduce((sum, { ready }) => sum + ready, 0);
-  console.log(`10 nodes, ${pods} pods, ${trials.length} failures: ${((performance.now() - startedMs) / 1000).toFixed(1)} s,`
-    + ` ${((user + system) / 1e6).toFixed(1)} s of CPU time`);
+  for (const [count, fixes] of [[10, false], [100, false], [100, true]] as const) {
+    const manifests = Array.from({ length: 4 * count }, (_, i) => application(`app-${i}`, 5, 0, i === 0));
+    const startedMs = performance.now(), before = process.cpuUsage();
+    const { trials, applications } = await rehearse({ nodes: [{ count, zones: ['a', 'b', 'c'] }], manifests }, { fixes });
+    const { user, system } = process.cpuUsage(before);
+    const pods = applications.reduce((sum, { ready }) => sum + ready, 0);
+    console.log(`${count} nodes, ${pods} pods, ${trials.length} failures${fixes ? ', with the search for fixes' : ''}:`
+      + ` ${((performance.now() - startedMs) / 1000).toFixed(1)} s, ${((user + system) / 1e6).toFixed(1)} s of CPU time`);
+  }
 }
 
 export async function benchPrediction(): Promise<void> {

@@ -14,7 +14,7 @@ export interface KubeconfigFlags {
   readonly context?: string;
   /** Instead of the context's: another peer of the same cluster. */
   readonly server?: string;
-  /** Fall back to ~/.kube/config, for a command that also works on Kubernetes. */
+  /** Also use ~/.kube/config and $HTTPS_PROXY, for a command that also works on Kubernetes. */
   readonly orKubectl?: boolean;
 }
 

@@ -4,12 +4,13 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { at, fieldsOf, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { createExecPlugin } from './exec-plugin.ts';
 import type { ExecPlugin } from './exec-plugin.ts';
 import { findKubeconfigs, readKubeconfig } from './kubeconfig-files.ts';
 import type { Context, Entry, KubeconfigFlags } from './kubeconfig-files.ts';
+import { isProxyUrl, proxyFromEnvironment } from './proxy.ts';
 
 export interface Endpoint {
   /** The first is tried first. */
@@ -49,16 +50,26 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   const peers = config.contexts.filter((other) => other !== context && isSameCluster(context, other));
   const isPinned = flags.context !== undefined || flags.server !== undefined;
   const plugin = createExecPlugin();
+  // Shoal's commands reach their own clusters directly.
+  const isForeign = flags.orKubectl === true && !isShoalAuthority(textAt(context.cluster.fields, 'certificate-authority-data'));
+  const proxy = isForeign ? proxyFromEnvironment(server) : '';
   return {
     servers: [...new Set([server, ...isPinned ? [] : peers.map(serverOf)])],
     contexts: [context, ...peers].map(({ name }) => name),
     // A peer deletes its kubeconfig when it leaves.
-    credentials: () => credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin),
+    credentials: () => credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin, proxy),
     rejected: plugin.forget,
   };
 }
 
-const serverOf = ({ cluster }: Context): string => textAt(cluster.fields, 'server');
+/** As for kubectl, a bare `host:port` means HTTPS if the context has TLS settings. */
+function serverOf({ cluster, user }: Context): string {
+  const server = textAt(cluster.fields, 'server');
+  if (!/^[\w.[\]:-]+$/.test(server)) return server;
+  const hasTls = Object.entries({ ...fieldsOf(cluster.fields), ...fieldsOf(user?.fields) })
+    .some(([field, value]) => /certificate|^insecure-skip-tls-verify$/.test(field) && Boolean(value));
+  return `${hasTls ? 'https' : 'http'}://${server}`;
+}
 
 /**
  * Shoal writes a context for each peer, and each cluster has a CA of its own. Any other CA may sign for several
@@ -78,12 +89,10 @@ function isShoalAuthority(base64: string): boolean {
   }
 }
 
-function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin): Credentials {
+function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin, defaultProxy: string): Credentials {
   const ca = pemOf(cluster, 'certificate-authority'), servername = textAt(cluster.fields, 'tls-server-name') || undefined;
-  const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true, proxyUrl = textAt(cluster.fields, 'proxy-url');
-  if (!/^$|^https?:\/\//.test(proxyUrl)) {
-    throw new Error(`${cluster.path}: only an http or https proxy-url is supported; use \`kubectl proxy\``);
-  }
+  const insecure = at(cluster.fields, 'insecure-skip-tls-verify') === true, proxyUrl = textAt(cluster.fields, 'proxy-url') || defaultProxy;
+  if (proxyUrl !== '' && !isProxyUrl(proxyUrl)) throw new Error(`${cluster.path}: a proxy's URL must be http, https or socks5`);
   const connection = { ca, servername, insecure, proxyUrl };
   if (user === undefined) return { ...connection, token: '' };
   const own = { cert: pemOf(user, 'client-certificate'), key: pemOf(user, 'client-key'), token: tokenOf(user) };

@@ -3,6 +3,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import type { Endpoint } from './kubeconfig.ts';
+import { proxyAgent } from './proxy.ts';
 
 /** `server` may have a path of its own, as behind a gateway. The caller ends the request. */
 export function openRequest(endpoint: Endpoint, server: string, path: string, options: http.RequestOptions): http.ClientRequest {
@@ -14,7 +15,7 @@ export function openRequest(endpoint: Endpoint, server: string, path: string, op
   return request(url, {
     ...options, ...tls, headers,
     ...insecure ? { rejectUnauthorized: false } : {},
-    ...proxyUrl === '' ? {} : { agent: new Agent({ proxyEnv: { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl } }) },
+    ...proxyUrl === '' ? {} : { agent: proxyAgent(proxyUrl, Agent) },
   }).on('response', ({ statusCode }) => {
     if (statusCode === 401) endpoint.rejected?.();
   });

@@ -21,8 +21,10 @@ if (kubeconfig === undefined || !/^(times|\d+)$/.test(amount) || !/^\d+$/.test(f
   process.exit(2);
 }
 const grace = Number(process.env.GRACE ?? 50), toleration = Number(process.env.TOLERATION ?? 300), isTimed = amount === 'times';
-/** Kubernetes taints a zone's nodes 10 s apart, and a drain retries every 5 s. */
-const watchMs = 1000 * (grace + toleration + 55);
+/** A drain that takes longer is blocked. */
+const drainSeconds = isTimed ? 200 : 80;
+/** A case is over once its pods haven't changed for this long. */
+const quietMs = 15_000;
 const casesAtOnce = 14;
 
 const client = await connect(kubeconfig), library = connectLibrary({ kubeconfig });
@@ -31,10 +33,10 @@ const watched = new Map();
 const kubelets = startKubelets(client, grace * 200, (namespace) => watched.get(namespace)?.());
 
 async function until(what, isDone) {
-  const deadlineMs = Date.now() + 180_000;
+  const deadlineMs = Date.now() + 1000 * (grace + toleration + 300);
   while (!await isDone()) {
     if (Date.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
-    await sleep(500);
+    await sleep(1000);
   }
 }
 
@@ -76,14 +78,19 @@ async function fail(subject) {
     void switchWebhook();
   }
   watched.set(name, look);
+  const pods = () => apps.flatMap((app) => kubelets.podsOf(name, app.name));
   if (isDrained) {
     for (const node of failure.nodes) kubelets.kill(node);
+    look();
+    await until(`the dead nodes of ${name} are emptied`, () => pods().every(({ spec }) => !failure.nodes.includes(spec.nodeName)));
   } else {
-    const flags = ['--ignore-daemonsets', '--force', `--timeout=${watchMs - 5000}ms`];
-    execFile('kubectl', ['--kubeconfig', kubeconfig, 'drain', failure.nodes[0], ...flags], (error) => { isDrained = error === null; });
+    const args = ['--kubeconfig', kubeconfig, 'drain', failure.nodes[0], '--force', `--timeout=${drainSeconds}s`];
+    isDrained = await new Promise((resolve) => execFile('kubectl', args, (error) => resolve(error === null)));
   }
-  look();
-  await sleep(watchMs);
+  const isDecided = ({ status }) => status.phase === 'Running' || status.conditions?.some(({ reason }) => reason === 'Unschedulable');
+  const hasReacted = async () => (await library.list({ apiVersion: 'apps/v1', kind: 'ReplicaSet' }, { namespace: name })).items
+    .every(({ metadata, spec, status }) => kubelets.podsOf(name, metadata.labels.app).length === spec.replicas || status.conditions !== undefined);
+  await until(`${name} has settled`, async () => Date.now() - lastMs > quietMs && pods().every(isDecided) && await hasReacted());
   look();
   watched.delete(name);
   const lacksRoom = (app) => kubelets.podsOf(name, app.name).some(({ status }) => status.conditions?.some(({ message }) => message?.includes('Insufficient')));

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createProxy } from 'node:http';
 import { createServer } from 'node:https';
-import { connect as dial } from 'node:net';
+import { connect as dial, createServer as createListener } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
@@ -13,6 +13,7 @@ import { createAuthority, issueClient, issueServing } from '../../../../runtime/
 import { findCredentials, openCredentials } from '../../../../runtime/cli/credentials.ts';
 import { connect } from '../../../../runtime/client/connect.ts';
 import { endpointOf } from '../../../../runtime/client/kubeconfig.ts';
+import { proxyFromEnvironment } from '../../../../runtime/client/proxy.ts';
 import { openClient } from '../../../../runtime/client/requests.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-kubeconfig-'));
@@ -74,6 +75,29 @@ test('a server with a path, a CA in a file, no verification, and a proxy', async
   await once(proxy, 'listening');
   await seen({}, { 'proxy-url': `http://127.0.0.1:${proxy.address().port}` }).finally(() => proxy.close());
   assert.equal(tunnels, [address]);
+});
+
+test('a server without a scheme, and a SOCKS proxy that resolves its name', async () => {
+  await seen({}, { server: address.replace('https://', '') });
+  const names = [];
+  const proxy = createListener(async (socket) => {
+    await once(socket.on('error', () => {}), 'data');
+    socket.write(Buffer.from([5, 0]));
+    const [request] = await once(socket, 'data');
+    names.push(request.subarray(5, -2).toString());
+    socket.write(Buffer.from([5, 0, 0, 1, 127, 0, 0, 1, 0, 0]));
+    socket.pipe(dial(server.address().port, '127.0.0.1').on('error', () => {})).pipe(socket);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  const cluster = { 'server': 'https://localhost:1', 'insecure-skip-tls-verify': true, 'proxy-url': `socks5://127.0.0.1:${proxy.address().port}` };
+  await seen({}, cluster).finally(() => proxy.close());
+  assert.equal(names, ['localhost']);
+});
+
+test('$HTTPS_PROXY applies unless the server is local or exempt', () => {
+  const env = { https_proxy: 'proxy:3128', NO_PROXY: '10.0.0.0/8, .internal,example.com:6443,bad/99' };
+  const hosts = ['127.0.0.1', '[::1]', '10.1.2.3', 'api.internal', 'a.example.com:6443', 'example.com', '11.0.0.1'];
+  assert.equal(hosts.map((host) => proxyFromEnvironment(`https://${host}`, env)), ['', '', '', '', '', 'http://proxy:3128', 'http://proxy:3128']);
 });
 
 test('a credential plugin runs once, and again after a 401', async () => {
