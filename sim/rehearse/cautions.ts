@@ -5,7 +5,7 @@ import { impactsOn, isWeakness } from './report.ts';
 import type { Findings } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
-export function cautionsOf({ traits }: Snapshot, { applications, trials }: Findings): string[] {
+export function cautionsOf({ traits, platform }: Snapshot, { applications, trials }: Findings): string[] {
   return applications.flatMap(({ id, name, replicas, autoscaler }) => {
     const { localData = [], isStateful = false } = traits[id] ?? {};
     const data = localData.find(({ isCertain }) => isCertain) ?? localData[0];
@@ -16,8 +16,9 @@ export function cautionsOf({ traits }: Snapshot, { applications, trials }: Findi
         + ' back it up first, then put it on a PersistentVolumeClaim.');
     } else if (data !== undefined && weaknesses.length > 0) {
       cautions.push(`${name} gets no fix, because it may keep data in ${data.place}. If not, annotate it with ${localDataAnnotation}: disposable.`);
-    } else if (isStateful && replicas === 1 && weaknesses.length > 0) {
-      cautions.push(`${name} holds data. A second replica helps only if the program itself replicates to it.`);
+    } else if (isStateful && replicas === 1 && weaknesses.some(({ outcome }) => outcome.downSeconds === null && outcome.obstacle !== 'quorum')) {
+      const onShoal = platform === 'shoal' ? ' A claim with storageClassName: replicated follows its pod to another node.' : '';
+      cautions.push(`${name} holds data. A second replica helps only if the program itself replicates to it.${onShoal}`);
     }
     if (autoscaler !== undefined && autoscaler.min < replicas) {
       cautions.push(`${name} is rehearsed with ${replicas} replicas, but its autoscaler may go down to ${autoscaler.min}.`);

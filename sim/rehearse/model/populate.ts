@@ -123,10 +123,12 @@ function recount(snapshot: Snapshot, unplacedDaemons: readonly string[]): Snapsh
   const ownerOf = ownersAmong(snapshot.objects.workloads);
   const podsById = Map.groupBy(snapshot.objects.pods, (pod) => ownerOf(pod).id);
   const counted = snapshot.applications.map(({ needs, ...application }) => {
-    const own = podsById.get(application.id) ?? [], isDaemon = snapshot.traits[application.id]?.controller === 'daemon';
+    const own = podsById.get(application.id) ?? [], controller = snapshot.traits[application.id]?.controller;
     return {
       ...application, ready: own.filter(isReady).length, ...needs?.source === 'annotation' && { needs },
-      ...isDaemon && { replicas: own.length + unplacedDaemons.filter((id) => id === application.id).length },
+      // A Job that isn't running yet is not down.
+      ...controller === 'job' && { replicas: own.filter(isReady).length },
+      ...controller === 'daemon' && { replicas: own.length + unplacedDaemons.filter((id) => id === application.id).length },
     };
   });
   const needs = new Map(budgetsOf({ ...snapshot, applications: counted })

@@ -22,6 +22,8 @@ const schema = z.object({
   applications: z.array(z.object({ id: z.string() })),
   trials: z.array(trial),
   assumptions: z.array(z.string()),
+  unknowns: z.optional(z.array(z.string())),
+  cautions: z.optional(z.array(z.string())),
   fixes: z.array(z.object({ description: z.string(), command: z.nullable(z.string()) })),
 });
 

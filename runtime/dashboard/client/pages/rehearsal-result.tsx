@@ -1,7 +1,7 @@
 // The result of a rehearsal on the cluster map, one failure at a time.
 
 import type { VNode } from 'preact';
-import { isSurvived, severity, verdict } from '../../../../sdk/rehearsal.ts';
+import { hasWeakness, isSurvived, severity, verdict } from '../../../../sdk/rehearsal.ts';
 import type { Outcome, Rehearsal, Trial } from '../../../../sdk/rehearsal.ts';
 import { byName, capitalize, plural } from '../data/format.ts';
 import { hrefWith } from '../data/route.ts';
@@ -21,7 +21,8 @@ export function RehearsalResult(
 ): VNode {
   const trials = rehearsal.trials.toSorted((a, b) => worstOf(b) - worstOf(a));
   const selected = trials.find(({ failure }) => failure.title === route.query['failure']) ?? trials[0];
-  const title = `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
+  const title = rehearsal.result === 'unknown' ? 'No weakness was found, but not everything could be judged'
+    : `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
   return (
     <>
       <Banner tone={rehearsal.survives ? 'good' : 'warn'} title={title}><span aria-live="off">{source}.</span></Banner>
@@ -41,7 +42,7 @@ export function RehearsalResult(
               {trials.map((trial, index) => (
                 <a key={index} href={hrefWith({ failure: trial.failure.title })} aria-current={trial === selected}>
                   <Status tone={isSurvived(trial) ? 'good' : 'bad'} status={trial.failure.title} />
-                  <small>{isSurvived(trial) ? 'survived' : 'weakness'}</small>
+                  <small>{isSurvived(trial) ? 'survived' : hasWeakness(trial) ? 'weakness' : 'unknown'}</small>
                 </a>
               ))}
             </nav>
@@ -55,6 +56,7 @@ export function RehearsalResult(
 
 function markOf(outcome: Outcome | undefined): Marked {
   if (outcome === undefined) return { tone: 'good', status: 'Stays up' };
+  if (outcome.losesData) return { tone: 'bad', status: 'Loses its data' };
   return outcome.downSeconds === 0 ? { tone: 'warn', status: 'Degraded' } : { tone: 'bad', status: 'Down' };
 }
 
@@ -96,9 +98,15 @@ function Outcomes({ trial }: { trial: Trial }): VNode {
   );
 }
 
-function Advice({ rehearsal: { fixes, assumptions } }: { rehearsal: Rehearsal }): VNode {
+function Advice({ rehearsal: { fixes, assumptions, unknowns = [], cautions = [] } }: { rehearsal: Rehearsal }): VNode {
+  const notes = Object.entries({ 'Could not be judged': unknowns, 'Cautions': cautions }).filter(([, texts]) => texts.length > 0);
   return (
     <>
+      {notes.map(([title, texts]) => (
+        <Card key={title} title={title}>
+          <ul class="notes">{texts.map((text) => <li key={text}><Prose text={text} /></li>)}</ul>
+        </Card>
+      ))}
       {fixes.length > 0 && (
         <Card title="What would help">
           <ul class="notes">
