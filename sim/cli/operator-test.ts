@@ -16,7 +16,7 @@ import { stagesOf } from '../serve/operator/stages.ts';
 import { findingText, summaryText } from '../serve/operator/summary.ts';
 import { exitOnSignals } from '../serve/program.ts';
 import { shellWord } from '../serve/shell-word.ts';
-import { bar, createProgressLine, durationText } from './progress.ts';
+import { bar, createProgressLine } from './progress.ts';
 import { testDefaults } from './serve.ts';
 
 export interface TestFlags {
@@ -34,6 +34,7 @@ export interface TestFlags {
 /** Resolves to the exit status. */
 export async function runOperatorTest(file: string, command: readonly string[], flags: TestFlags): Promise<number> {
   const startedAt = performance.now();
+  const elapsed = (): string => `${Math.round((performance.now() - startedAt) / 1000)} s`;
   const budgetMs = check(flags.budget === '0' ? 0 : flags.budget, duration, () => '--budget');
   const settleMs = check(flags.settle, positiveDuration, () => '--settle');
   const scenario = await loadScenario(file), stages = stagesOf(scenario);
@@ -65,7 +66,7 @@ export async function runOperatorTest(file: string, command: readonly string[], 
   }, {
     budgetMs, settleMs, plan, out, repeat: flags.repeat, ignore: flags.ignore, failFast: flags.failFast === true,
     onProgress(done, of, doing) {
-      const line = `${durationText(performance.now() - startedAt)}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
+      const line = `${elapsed()}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
       progress.show(of === 0 ? line : `${bar(done, of)} ${line}`, line);
     },
     onFinding(finding) {
@@ -76,7 +77,7 @@ export async function runOperatorTest(file: string, command: readonly string[], 
     },
   }).finally(progress.end);
   writeFileSync(junitFile, junitXml(scenario.name, result.attempts, textOf));
-  console.log(`${summaryText(result, durationText(performance.now() - startedAt))}\nLogs are in ${out}, and JUnit XML in ${junitFile}.`);
+  console.log(`${summaryText(result, elapsed())}\nLogs are in ${out}, and JUnit XML in ${junitFile}.`);
   return result.findings.length === 0 ? 0 : 1;
 }
 

@@ -13,6 +13,8 @@ export const serveLimits = {
 export const operatorLimits = {
   /** One tick counts for at most this much, so that a starved simulator doesn't mistake its own pause for silence. */
   tickMsMax: 50,
+  /** A pause of the simulator that may outlast the operator's timeouts. A run that fails after one is made again. */
+  stallMs: 3_000,
   /** How much a tick counts while the program is working. Above zero, so that a program that spins or polls settles. */
   busyWeight: 0.2,
   /** Silence after which simulated time is skipped: a controller reacts to an event well within it. */

@@ -73,11 +73,13 @@ export interface Run {
   /** Null until the fault strikes. `writes` is the number that preceded it. */
   struck: { readonly stage: number; readonly writes: number; readonly state: State } | null;
   symptom: Symptom | null;
+  /** Whether the machine held up the simulator, which may have caused the symptom. */
+  hasStalled: boolean;
 }
 
 export const newRun = (): Run => ({
   checkpoints: [], writes: [], changes: [], keys: new Set(), watched: new Set(), startupWatches: new Set(),
-  cached: new Set(), longestPauseMs: 0, unscriptedExecs: new Set(), struck: null, symptom: null,
+  cached: new Set(), longestPauseMs: 0, unscriptedExecs: new Set(), struck: null, symptom: null, hasStalled: false,
 });
 
 /** `StatefulSet db`, or `StatefulSet shop/db` outside the default namespace. */

@@ -54,29 +54,48 @@ export interface SearchResult {
   readonly notes: readonly string[];
 }
 
+type LoggedRun = Run & { readonly logFile: string };
+
 /** Two, with different seeds, tell random values from fixed ones. Later runs add to them until their fault strikes. */
 const cleanRunCount = 2;
 
 export async function search(bench: Bench, options: SearchOptions): Promise<SearchResult> {
   const { scenario, stages } = bench, startedAt = performance.now();
   const findings: Finding[] = [], attempts: Attempt[] = [], notes: string[] = [];
+  /** The signatures of symptoms that appeared before any fault. */
+  const unprovoked: string[] = [];
   const controlled = new Set<number>();
   let baseline: Baseline | null = null, settleMs = options.settleMs, runCount = 0;
 
-  async function trial(fault: OperatorFault | null, more: Partial<Trial> = {}): Promise<Run & { logFile: string }> {
+  async function trial(fault: OperatorFault | null, more: Partial<Trial> = {}): Promise<LoggedRun> {
+    const run = await trialOnce(fault, more);
+    // An operator that is starved of CPU time loses its lease and exits, through no fault of its own.
+    const isDoubtful = run.hasStalled || (run.symptom?.type === 'exits' && run.struck === null);
+    if (!isDoubtful) return run;
+    const again = await trialOnce(fault, more);
+    if (again.symptom === null) notes.push(`In ${run.logFile}, ${run.symptom?.headline}. That didn't repeat, and may be due to a busy machine.`);
+    return again;
+  }
+
+  async function trialOnce(fault: OperatorFault | null, more: Partial<Trial>): Promise<LoggedRun> {
     const logFile = join(options.out, `run-${String(runCount += 1).padStart(3, '0')}.log`);
     const known = new Set(findings.map(({ symptom }) => symptom.signature));
     const patienceMs = Math.max(operatorLimits.patienceFactor * options.settleMs, 2 * settleMs);
-    return { ...await runTrial(bench, { seed: scenario.seed, logFile, baseline, fault, settleMs, patienceMs, known, ...more }), logFile };
+    const run = await runTrial(bench, { seed: scenario.seed, logFile, baseline, fault, settleMs, patienceMs, known, ...more });
+    if (run.struck === null && run.symptom !== null) unprovoked.push(run.symptom.signature);
+    return { ...run, logFile };
   }
 
-  function report(fault: OperatorFault | null, run: Run & { logFile: string }, seen: number, runs: number): Finding {
+  function report(fault: OperatorFault | null, run: LoggedRun, seen: number, runs: number): Finding {
     const story = storyOf(fault, run, stages, baseline);
     const finding = { number: findings.length + 1, fault, symptom: run.symptom as Symptom, story, logFile: run.logFile, seen, runs };
     findings.push(finding);
     options.onFinding(finding);
     return finding;
   }
+
+  const reportUnprovoked = (run: LoggedRun): Finding =>
+    report(null, run, unprovoked.filter((signature) => signature === run.symptom?.signature).length, runCount);
 
   /** An operator that has paused once may pause as long again. */
   function adaptTo({ longestPauseMs }: Run): void {
@@ -104,7 +123,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     if (symptom === null) return { outcome: run.struck === null ? 'not-reached' : 'passed' };
     const earlier = findings.find((each) => each.symptom.signature === symptom.signature);
     if (earlier !== undefined) return { outcome: 'failed', finding: earlier };
-    if (run.struck === null) return { outcome: 'failed', finding: report(null, run, 1, runCount) };
+    if (run.struck === null) return { outcome: 'failed', finding: reportUnprovoked(run) };
     progress(`checking that ${symptom.headline}`);
     if (await isUsual(run, () => trial(fault))) return { outcome: 'passed' };
     const known = new Set([symptom.signature]);
@@ -118,7 +137,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     options.onProgress(0, 0, `run ${clean.length + 1} without faults`);
     const run = await trial(null, { seed: scenario.seed + clean.length });
     if (run.symptom !== null) {
-      const finding = report(null, run, 1, runCount);
+      const finding = reportUnprovoked(run);
       const attempted = [{ fault: null, title, outcome: 'failed', ms: performance.now() - startedAt, finding } as const];
       return { attempts: attempted, findings, notes: ['No faults were tried, because the operator fails without them.'] };
     }

@@ -20,6 +20,8 @@ export interface Silence {
   ms(): number;
   /** Likewise since the stage began. */
   stageMs(): number;
+  /** Whether the machine has held up the simulator for seconds. */
+  hasStalled(): boolean;
   /** Something has changed, or the operator has something new to react to. */
   reset(): void;
   /** The operator made a request. */
@@ -37,7 +39,7 @@ const sampleMs = 10;
 export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolean, skips: boolean): Silence {
   const { tickMsMax, busyWeight, reactionMs, skipSliceMs, clusterQuietMs, clusterStuckMs, stageSkipMsMax } = operatorLimits;
   const longestRunMs = Math.max(0, ...cluster.spec.images.map(({ run = 0 }) => run));
-  let silentMs = 0, stageMs = 0, sampledAt = performance.now(), wasHeard = false;
+  let silentMs = 0, stageMs = 0, sampledAt = performance.now(), wasHeard = false, hasStalled = false;
   let changedAtMs = 0, stageEndMs = 0;
 
   function isClusterIdle(): boolean {
@@ -57,6 +59,7 @@ export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolea
     isClusterIdle,
     ms: () => silentMs,
     stageMs: () => stageMs,
+    hasStalled: () => hasStalled,
     heard() { wasHeard = true; },
     reset() {
       silentMs = 0;
@@ -71,6 +74,7 @@ export function createSilence(cluster: Cluster, pace: Pace, isBusy: () => boolea
       await pace.tick();
       const elapsedMs = performance.now() - sampledAt;
       if (elapsedMs >= sampleMs) {
+        hasStalled ||= elapsedMs > operatorLimits.stallMs;
         const countedMs = Math.min(elapsedMs, tickMsMax) * (wasHeard || isBusy() ? busyWeight : 1);
         silentMs += countedMs;
         if (skips || isClusterIdle() || silentMs < reactionMs) stageMs += countedMs;

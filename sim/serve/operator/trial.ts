@@ -64,6 +64,7 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       run.symptom = error.symptom;
+      run.hasStalled = session.silence.hasStalled();
       operator.note(error.message);
     } finally {
       await operator.kill();
