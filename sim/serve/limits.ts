@@ -47,6 +47,8 @@ export const operatorLimits = {
   /** Exits after a fault that are answered with a restart, as a kubelet would, and the pause before each. */
   restartsMax: 5,
   restartMs: 200,
+  /** Faults that are tried even if the clean runs have used up the budget, so that a slow machine doesn't pass a test unseen. */
+  faultsMin: 5,
   /** Stages of a scenario. Each costs `--settle` in every clean run. */
   stagesMax: 200,
   /** Bytes of the program's output kept for one run, and characters of it shown in a message. */

@@ -73,6 +73,9 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     const isDoubtful = run.hasStalled || (run.symptom?.type === 'exits' && run.struck === null);
     if (!isDoubtful) return run;
     const again = await trialOnce(fault, more);
+    if (again.hasStalled && again.symptom?.type === 'exits' && again.struck === null) {
+      throw new BadInput(`this machine is too busy: the simulator was held up for seconds, and the operator exited. See ${again.logFile}`);
+    }
     if (again.symptom === null) notes.push(`In ${run.logFile}, ${run.symptom?.headline}. That didn't repeat, and may be due to a busy machine.`);
     return again;
   }
@@ -155,7 +158,8 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   const plans = options.plan === null ? derivePlans(baseline) : [options.plan];
   for (const [i, fault] of plans.entries()) {
     const began = performance.now(), described = describeFault(fault, stages, baseline);
-    const isOver = (options.plan === null && began - startedAt > options.budgetMs) || (options.failFast && findings.length > 0);
+    const isLate = began - startedAt > options.budgetMs && (i >= operatorLimits.faultsMin || findings.length > 0);
+    const isOver = isLate || (options.failFast && findings.length > 0);
     const progress = (doing: string): void => options.onProgress(i, plans.length, doing);
     if (!isOver) progress(described);
     const result = isOver ? { outcome: 'not-tried' as const } : await attempt(fault, progress);
