@@ -8,6 +8,7 @@ import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
 import { createReplicatedVolumeAgent } from './replicated/agent.ts';
 import { createServiceAgent } from './service/agent.ts';
+import { createVolumeTaskAgent } from './volume-tasks/agent.ts';
 
 export const agentFactories: readonly AgentFactory[] = [
   createDnsAgent,
@@ -16,5 +17,6 @@ export const agentFactories: readonly AgentFactory[] = [
   createReclaimer,
   createClaimMeter,
   createImageAgent,
+  createVolumeTaskAgent,
   createReplicatedVolumeAgent,
 ];

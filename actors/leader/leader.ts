@@ -62,6 +62,7 @@ import { createRecorder } from '../recorder.ts';
 import { createScheduler } from './scheduler/machine.ts';
 import type { SchedulerFigures } from './scheduler/machine.ts';
 import type { PeerServices } from '../services.ts';
+import { volumeTaskController } from './controllers/volume-task/controller.ts';
 
 export interface LeaderActors {
   /** Each applied change, in order. */
@@ -108,6 +109,7 @@ const definitions: readonly ControllerDefinition[] = [
   volumeMatchingController,
   persistentVolumeController,
   imageController,
+  volumeTaskController,
   cronJobController,
   jobController,
   strandedController,

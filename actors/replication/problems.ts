@@ -10,9 +10,12 @@ import { addressProblems } from './address-problems.ts';
 import { imageProblems } from './image-problems.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
+import { volumeProblems } from './volume-problems.ts';
+import type { VolumeProblem } from './volume-problems.ts';
 
 export interface Problem {
-  readonly reason: 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
+  readonly reason: VolumeProblem['reason']
+    | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
     | 'ImageShortOfCopies' | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
   readonly message: string;
 }
@@ -26,6 +29,7 @@ export function problemsOf(
     ...addressProblems(state, sorted),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
+    ...volumeProblems(state),
     ...claimProblems(state),
     ...imageProblems(state),
     ...ofRuntimes(state, sorted),

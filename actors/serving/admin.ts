@@ -16,6 +16,9 @@ import { lastImageCopyOn } from '../replication/image-problems.ts';
 import type { PeerStatus } from '../replication/status.ts';
 import { setUpgradeMode } from './upgrade.ts';
 import { backupResponse } from './backup.ts';
+import { volumesPath } from '../../cluster/state/volume-listing.ts';
+import { cordonBeforeLeaving, leaveObstacle } from '../../cluster/state/last-copies.ts';
+import { serveVolumes } from './volumes.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;
@@ -38,7 +41,8 @@ export type Admin = (request: ApiRequest, respond: (response: ApiResponse) => vo
 export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
 
-  function leave(name: string, fresh: boolean): ApiResponse {
+  /** Null if the request must be decided again, once `cordon` has committed. */
+  function leave(name: string, fresh: boolean, isForced: boolean, cordon: (op: Op) => void): ApiResponse | null {
     const wanted = name === '' ? core.config.name : name;
     const member = hooks.members().find((each) => each.name === wanted);
     if (member === undefined) return failure(404, 'NotFound', `no member is named "${wanted}"`);
@@ -48,8 +52,31 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     }
     const obstacle = hooks.obstacle(member.id) ?? lastImageCopyOn(core.state, wanted);
     if (obstacle !== null) return failure(409, 'Conflict', `${wanted} cannot leave: ${obstacle}`);
+    const copies = isForced ? null : leaveObstacle(core.state, wanted);
+    if (copies?.passes === false) {
+      return failure(409, 'Conflict', `${wanted} cannot leave: ${copies.message}; bring back or add a node with room for `
+        + 'a copy, or pass --force to give this one up');
+    }
+    const op = isForced ? null : cordonBeforeLeaving(core.state, wanted);
+    if (op !== null) {
+      cordon(op);
+      return null;
+    }
+    if (copies !== null) {
+      return failure(429, 'TooManyRequests', `${wanted} is cordoned, and waits for another node to take over: ${copies.message}`);
+    }
     hooks.remove(member.id);
     return json({ message: `${wanted} leaves the cluster` }, 202);
+  }
+
+  function answerLeave(name: string, isForced: boolean, respond: (response: ApiResponse) => void): void {
+    hooks.fresh((fresh) => {
+      const response = leave(name, fresh, isForced, (op) => hooks.submit([op], ({ ok }) => {
+        if (ok) answerLeave(name, isForced, respond);
+        else respond(failure(429, 'TooManyRequests', 'the node could not be cordoned yet'));
+      }));
+      if (response !== null) respond(response);
+    });
   }
 
   function recover(names: readonly string[]): ApiResponse {
@@ -79,7 +106,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     } else if (request.path === '/shoal/v1/leave' && request.method === 'POST') {
       const name = nameIn(request.body);
       if (name === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
-      else hooks.fresh((fresh) => respond(leave(name, fresh)));
+      else answerLeave(name, objectIn(request.body)?.['force'] === true, respond);
     } else if (request.path === '/shoal/v1/recover' && request.method === 'POST') {
       const names = namesIn(request.body);
       if (names === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with "members"'));
@@ -96,6 +123,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       setUpgradeMode(core, hooks, objectIn(request.body)?.['mode'], respond);
     } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
       hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
+    } else if (request.path.startsWith(volumesPath)) {
+      serveVolumes(core, hooks, request, objectIn(request.body), respond);
     } else respond(failure(404, 'NotFound', `no such path: ${request.method} ${request.path}`));
     return true;
   };

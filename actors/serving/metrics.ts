@@ -17,6 +17,7 @@ import type { Core, ProcessFigures } from '../core/core.ts';
 import type { PeerStatus } from '../replication/status.ts';
 import { levelOf } from '../../cluster/state/level.ts';
 import { releaseOf } from '../core/core.ts';
+import { volumeMetrics } from './volume-metrics.ts';
 
 export interface MetricsSources {
   readonly status: () => PeerStatus;
@@ -33,6 +34,7 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
     ...runtime(), ...ofLog(core, status()), ...ofProcess(core.config.process?.() ?? null),
     single('shoal_feature_level', 'gauge', "The cluster's feature level.", levelOf(core.state)),
     single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
+    ...volumeMetrics(core.state),
     ...core.config.metrics?.() ?? [],
   ]);
 }

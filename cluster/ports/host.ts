@@ -11,6 +11,7 @@ import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { ReplicatedStoragePort, StorageEvent } from './replicated-storage.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
 import type { GuardReply, WatchdogPort } from './watchdog.ts';
+import type { TaskReply, VolumeTasksPort } from './volume-tasks.ts';
 
 /** A port's methods, and the events that its adapter delivers (`never` if it has none). */
 export interface HostContract<Port, Event> {
@@ -29,6 +30,7 @@ export interface HostContracts {
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly replicatedStorage: HostContract<ReplicatedStoragePort, StorageEvent>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;
+  readonly volumeTasks: HostContract<VolumeTasksPort, TaskReply>;
   readonly watchdog: HostContract<WatchdogPort, GuardReply>;
 }
 

@@ -15,6 +15,7 @@ import type { Pod } from '../objects/types.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import type { Change } from './types.ts';
+import { volumeTasks } from '../objects/volume-task.ts';
 
 export interface Concerns {
   /** By the name of the node that they are bound to, or were. */
@@ -42,7 +43,7 @@ export const nobody: Concerns = {
 const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
-  networkPolicies, resources.namespaces, storedImages, volumeRecords, storage.classes, floatingIps,
+  networkPolicies, resources.namespaces, storedImages, volumeRecords, volumeTasks, storage.classes, floatingIps,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {

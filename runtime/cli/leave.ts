@@ -1,15 +1,16 @@
 // `shoal leave`: takes the peer that is asked, or the one that is named, out of the cluster.
 // What always holds: a peer that may be alive leaves only where somebody typed its name, or said --yes.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
 import { openClient } from '../client/requests.ts';
-import type { ClientFlags } from '../client/requests.ts';
+import type { Client, ClientFlags } from '../client/requests.ts';
 import { findCredentials } from './credentials.ts';
 
 export async function leave(
-  name: string | undefined, flags: ClientFlags & { readonly yes?: boolean },
+  name: string | undefined, flags: ClientFlags & { readonly yes?: boolean; readonly force?: boolean },
 ): Promise<void> {
   // Without a name the peer that answers leaves, so the request must not fail over to another.
   const client = openClient(name === undefined ? { ...flags, server: openClient(flags).server } : flags);
@@ -23,11 +24,23 @@ export async function leave(
     }
     await agreed(wanted, `${wanted} will be removed from the cluster permanently, along with its pods. `);
   }
-  const answer = await client.json<{ message: string }>('POST', '/shoal/v1/leave',
-    name === undefined ? {} : { name });
-  console.log(answer.message);
+  console.log(await requestLeave(client, { ...name !== undefined && { name }, ...flags.force === true && { force: true } }));
   console.error(member?.liveness === 'alive'
     ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
     : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
       + 'Unless you can wipe that disk, run `shoal certs rotate` and change your Secrets.');
+}
+
+const handOverPollMs = 1_000;
+
+/** Waits while the node hands over copies of replicated volumes. */
+async function requestLeave(client: Client, request: object): Promise<string> {
+  for (let shown = ''; ; await sleep(handOverPollMs)) {
+    const { status, body } = await client.send('POST', '/shoal/v1/leave', request);
+    const { message = `HTTP ${status}` } = JSON.parse(body) as { message?: string };
+    if (status < 400) return message;
+    if (status !== 429) throw new Error(message);
+    if (message !== shown) console.error(message);
+    shown = message;
+  }
 }

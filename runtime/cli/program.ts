@@ -31,6 +31,7 @@ import { addUpgrade } from './upgrade.ts';
 import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
 import { addElectionFlags } from './election-flags.ts';
 import { kubeletFlags } from './kubelet-flags.ts';
+import { addVolumeCommands } from './volume-flags.ts';
 
 const program = new Command('shoal')
   .description('Kubernetes without a master: every machine runs the same peer')
@@ -113,6 +114,7 @@ peerFlags(program.command('join').description('run a new peer that joins a clust
     (await import('./start.ts')).join(address, flags));
 
 addBackupCommands(program, clientFlags, peerFlags);
+addVolumeCommands(program, clientFlags);
 addHostCommands(program, peerFlags);
 
 const token = program.command('token').description('manage join tokens');
@@ -150,7 +152,8 @@ clientFlags(program.command('dashboard').description('open the dashboard in a br
 
 clientFlags(program.command('leave').description('permanently remove a peer from the cluster')
   .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')
-  .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script'))
+  .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script')
+  .option('--force', 'go on even if a replicated volume loses its last good copy, or too many for writes'))
   .action(leave);
 
 clientFlags(program.command('recover').description(

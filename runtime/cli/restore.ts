@@ -2,19 +2,19 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import { index, peerId } from '../../cluster/ids.ts';
 import { networkConfigKey, networkConfigObject, parseNetworkConfig } from '../../cluster/objects/network-config.ts';
 import { keyOf, newborn } from '../../cluster/objects/objects.ts';
+import { volumeKey } from '../../cluster/objects/storage.ts';
 import { get } from '../../cluster/state/query.ts';
 import { encodeState } from '../../cluster/state/snapshot.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { authorityObject, keepAuthority, tokenKeysObject } from '../peer/authority.ts';
-import { readBackup } from '../admin/backup/file.ts';
 import { createEmptyVolume } from '../admin/empty-volume.ts';
 import { withSavedAddresses } from '../admin/floating-ip-settings.ts';
-import { readKeyFile } from '../admin/backup/key.ts';
+import { restoredClaims } from '../admin/backup/restored-claims.ts';
 import { restoredState } from '../admin/backup/restored-state.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import { initialNetworkConfig } from '../peer/network-settings.ts';
@@ -23,12 +23,12 @@ import { openDisk } from '../replication/disk.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
-import { describeBackup, localVolumes } from './backup.ts';
-import type { KeyFlags } from './backup.ts';
+import { describeBackup, localVolumes, openBackup } from './backup.ts';
+import type { VerifyFlags } from './backup.ts';
 import { merged, start } from './start.ts';
 import type { StartFlags } from './start.ts';
 
-export interface RestoreFlags extends StartFlags, KeyFlags {
+export interface RestoreFlags extends StartFlags, VerifyFlags {
   readonly start: boolean;
   readonly allowEmptyVolumes?: boolean;
 }
@@ -45,7 +45,7 @@ export async function restore(file: string, given: RestoreFlags): Promise<void> 
 async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   const { dir } = flags;
   // First, so that nobody is told to erase a peer for the sake of a backup that turns out to be useless.
-  const backup = await readBackup(file, await readKeyFile(flags.keyFile));
+  const { backup, contents } = await openBackup(file, flags);
   console.log(describeBackup(file, backup));
   if (holdsPeer(dir)) {
     throw new Error(`${dir} already holds a peer; choose another --dir, or erase it with \`shoal reset --dir ${dir}\``);
@@ -57,7 +57,8 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   }, null);
   const settings = network === null ? chosen : withSavedAddresses(chosen, network, console.log);
   refuseForeignFiles(dir, settings);
-  const missing = localVolumes(backup.state)
+  const claims = restoredClaims(backup.state, { contents, allowsEmpty: flags.allowEmptyVolumes === true });
+  const missing = localVolumes(backup.state).filter(({ directory }) => !claims.has(volumeKey(basename(directory))))
     .filter(({ node, directory }) => node === settings.name && !existsSync(join(dir, directory)));
   if (missing.length > 0 && flags.allowEmptyVolumes !== true) {
     throw new Error(`${missing.map(({ claim }) => claim).join(', ')} would start empty; `
@@ -68,7 +69,7 @@ async function prepare(file: string, flags: RestoreFlags): Promise<void> {
   const fresh = [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))]
     .map(({ resource, object }) =>
       ({ key: keyOf(resource, object), object: newborn(object, { uid: randomUUID(), nowWallMs: Date.now() }) }));
-  const state = restoredState(backup.state, fresh, settings.name);
+  const state = restoredState(backup.state, fresh, settings.name, claims);
   // A member without a log refuses to start, so an interrupted restore can't pass for an empty cluster.
   writeSettings(dir, { ...settings, membership: 'member' });
   for (const { directory } of missing) await createEmptyVolume(join(dir, directory));

@@ -28,10 +28,17 @@ export interface WatchdogOptions {
 export const watchdogDir = (runtimeDir: string, owner: string): string =>
   process.getuid?.() === 0 ? join('/run/shoal-fence', owner) : resolve(runtimeDir, 'fence');
 
+const processDirOf = (runtime: ContainersPort['name'], runtimeDir: string): string | null =>
+  (capabilitiesOf(runtime).cgroupsById ? null : resolve(runtimeDir, 'containers'));
+
+/** Finds a container's processes as the watchdog does. */
+export const containerProcesses = (runtime: ContainersPort['name'], runtimeDir: string) => (id: string): readonly number[] =>
+  scanProcesses()(id, processDirOf(runtime, runtimeDir));
+
 /** `close` leaves the watchdog process running. */
 export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close(): void } {
   const dir = watchdogDir(options.runtimeDir, options.owner);
-  const processDir = capabilitiesOf(options.runtime).cgroupsById ? null : resolve(options.runtimeDir, 'containers');
+  const processDir = processDirOf(options.runtime, options.runtimeDir);
   const closed = new AbortController();
   const confirm = createLauncher(dir, closed.signal), enforce = createEnforcer(dir);
   let backupTimer: NodeJS.Timeout | undefined;

@@ -38,7 +38,7 @@ export const disksLayout: Layout = [files('[0-9a-f]{16}')];
 const attachmentEntry = folder(`pvc-${uid}.[\\w-]+`, files('disk'), folder('mount'));
 
 const runtimeLayout: Layout = [
-  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses'),
+  files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses', 'volume-tasks.lock'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('logs', trees('[\\w-]+_\\d+')),
@@ -60,7 +60,7 @@ export const parts = {
   images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
   process: [files('pid', `lock(.${uid})?`)],
   pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout), folder('attachments', attachmentEntry)],
-  volumes: [folder('volumes', trees(`pvc-${uid}~?`), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],
+  volumes: [folder('volumes', trees(`pvc-${uid}~?`, 'shoal-snapshot'), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],
 } as const satisfies Record<string, Layout>;
 
 export type Part = keyof typeof parts;

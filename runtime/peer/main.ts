@@ -52,7 +52,7 @@ import { createOutbound } from '../api/outbound.ts';
 import { createReplicatedStorage } from '../storage/replicated.ts';
 import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumes } from '../storage/volumes.ts';
-import { createWatchdog } from '../engines/watchdog.ts';
+import { containerProcesses, createWatchdog } from '../engines/watchdog.ts';
 import { createImageStore } from './image-store.ts';
 import { logLineOf } from './log-lines.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
@@ -62,6 +62,7 @@ import { thisRelease } from '../../cluster/release.ts';
 import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import type { Family } from '../../cluster/metrics.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
+import { createVolumeTasks } from '../storage/tasks.ts';
 
 export interface RunningPeer {
   readonly peer: Peer;
@@ -137,6 +138,7 @@ export async function startPeer(dir: string, given: Settings,
     podNetwork: traffic, floatingIp,
     dns, imageStore, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
     clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
+    volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver: events.deliver }),
     volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
     trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
   };

@@ -118,4 +118,6 @@ export interface BackupSettings {
   readonly keyFile: string;
   readonly intervalMs: number;
   readonly keep: number;
+  /** The restic repository for the contents of claims. */
+  readonly repository?: string;
 }

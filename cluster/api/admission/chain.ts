@@ -29,6 +29,7 @@ import { checkOverhead, withRuntimeClass } from './runtime-class.ts';
 import { checkVersionSkew } from './version-skew.ts';
 
 export { admission } from '../policy/attributes.ts';
+import { checkLastCopies } from './last-copies.ts';
 export type { Admission };
 
 interface Plugin {
@@ -49,6 +50,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
+  { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 

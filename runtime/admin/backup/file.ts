@@ -2,6 +2,9 @@
 //
 //     "shoal-backup 1\n" | time 8 | salt 16 | nonce 12 | AES-256-GCM(gzip(snapshot)) | tag 16 | SHA-256 32
 //
+// Format 2 puts one line of JSON before the snapshot, which says where the contents of claims are. A backup without
+// them is still written in format 1, which earlier releases read.
+//
 // The tag authenticates the header and the contents. The checksum needs no key, so it tells damage from a wrong key.
 
 import { createCipheriv, createDecipheriv, createHash, randomBytes, scrypt } from 'node:crypto';
@@ -13,14 +16,15 @@ import { limits } from '../../../cluster/limits.ts';
 import { decodeState } from '../../../cluster/state/snapshot.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { syncDirectory } from '../../replication/disk/files.ts';
+import type { Contents } from './contents.ts';
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface Summary { readonly revision: number; readonly objects: number }
-export interface Backup { readonly createdAt: Date; readonly state: State }
+export interface Backup { readonly createdAt: Date; readonly state: State; readonly contents?: Contents }
 
 const signature = 'shoal-backup ';
-const magic = `${signature}1\n`;
+const magic = `${signature}1\n`, magicWithContents = `${signature}2\n`;
 const timeAt = magic.length, saltAt = timeAt + 8, nonceAt = saltAt + 16, headerBytes = nonceAt + 12;
 const tagBytes = 16, checksumBytes = 32;
 const algorithm = 'aes-256-gcm';
@@ -29,17 +33,19 @@ const newline = 10;
 export const partialSuffix = '.partial';
 
 /** `path` gets the whole backup or stays as it was. Only an earlier backup is ever replaced. */
-export async function writeBackup(path: string, secret: Buffer, download: () => Promise<Chunks>): Promise<Summary> {
+export async function writeBackup(
+  path: string, secret: Buffer, download: () => Promise<Chunks>, contents?: Contents,
+): Promise<Summary> {
   await checkDestination(path);
   const header = randomBytes(headerBytes);
-  header.write(magic);
+  header.write(contents === undefined ? magic : magicWithContents);
   header.writeBigUInt64BE(BigInt(Date.now()), timeAt);
   const key = await deriveKey(secret, header);
   const temporary = `${path}.${randomBytes(4).toString('hex')}${partialSuffix}`;
   const summary = { revision: 0, objects: 0 };
   const file = await open(temporary, 'wx', 0o600);
   try {
-    await pipeline(counted(await download(), summary), createGzip(),
+    await pipeline(prefixed(contents, counted(await download(), summary)), createGzip(),
       (compressed) => writeFile(file, withChecksum(encrypted(compressed, key, header))));
     await file.sync();
     await rename(temporary, path);
@@ -59,7 +65,8 @@ export async function readBackup(path: string, secret: Buffer): Promise<Backup> 
   if (body.length < headerBytes + tagBytes || !checksum.equals(bytes.subarray(-checksumBytes))) {
     throw new Error(`${path} is damaged or truncated: its checksum doesn't match; copy it again, or use another backup`);
   }
-  if (bytes.toString('latin1', 0, timeAt) !== magic) throw new Error(`${path} has a newer format; upgrade Shoal to read it`);
+  const format = bytes.toString('latin1', 0, timeAt);
+  if (format !== magic && format !== magicWithContents) throw new Error(`${path} has a newer format; upgrade Shoal to read it`);
   const header = body.subarray(0, headerBytes);
   const decipher = createDecipheriv(algorithm, await deriveKey(secret, header), header.subarray(nonceAt))
     .setAAD(header).setAuthTag(body.subarray(-tagBytes));
@@ -69,12 +76,15 @@ export async function readBackup(path: string, secret: Buffer): Promise<Backup> 
   } catch {
     throw new Error(`wrong key for ${path}, or the file was tampered with; use the key that it was written with`);
   }
-  const state = decodeState(gunzipSync(compressed, { maxOutputLength: limits.snapshotBytesMax }));
+  const plain = gunzipSync(compressed, { maxOutputLength: limits.snapshotBytesMax });
+  const stateAt = format === magic ? 0 : plain.indexOf(newline) + 1;
+  const state = decodeState(plain.subarray(stateAt));
   if ('refusal' in state) throw new Error(`${path} can't be restored: ${state.refusal}`);
-  return { createdAt: new Date(Number(header.readBigUInt64BE(timeAt))), state };
+  const contents = stateAt === 0 ? {} : { contents: JSON.parse(plain.toString('utf8', 0, stateAt)) as Contents };
+  return { createdAt: new Date(Number(header.readBigUInt64BE(timeAt))), state, ...contents };
 }
 
-async function checkDestination(path: string): Promise<void> {
+export async function checkDestination(path: string): Promise<void> {
   const [parent, existing] = await Promise.all([dirname(path), path].map((each) => stat(each).catch(() => null)));
   if (!parent?.isDirectory()) throw new Error(`there is no directory ${dirname(path)}; create it first`);
   if (!existing || (existing.isFile() && existing.size === 0) || await isBackup(path)) return;
@@ -113,6 +123,11 @@ async function* counted(chunks: Chunks, summary: { revision: number; objects: nu
   if (head?.objects !== lines - 1) throw new Error('the peer sent only part of the state; try again');
   summary.revision = head.revision;
   summary.objects = head.objects;
+}
+
+async function* prefixed(contents: Contents | undefined, chunks: Chunks): AsyncGenerator<Uint8Array> {
+  if (contents !== undefined) yield Buffer.from(`${JSON.stringify(contents)}\n`);
+  yield* chunks;
 }
 
 async function* encrypted(chunks: Chunks, key: Buffer, header: Buffer): AsyncGenerator<Uint8Array> {

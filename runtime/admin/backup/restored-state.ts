@@ -22,7 +22,10 @@ import { controllerObject, restoredPod } from './restored-pods.ts';
 import { isDaemonPod, savedNodes } from './saved-nodes.ts';
 
 /** `fresh`: the new cluster's own objects, such as its keys. They replace any of the same name. */
-export function restoredState(saved: State, fresh: readonly Keyed[], firstNode?: string): State {
+export function restoredState(
+  saved: State, fresh: readonly Keyed[], firstNode?: string,
+  replacements: ReadonlyMap<ObjectKey, KubeObject | null> = new Map(),
+): State {
   const first = revision(saved.revision + backupLimits.revisionBump);
   const made: Making = {
     ...emptyContents(contentsOf(saved).serviceCidr),
@@ -31,9 +34,10 @@ export function restoredState(saved: State, fresh: readonly Keyed[], firstNode?:
   const stamped = (object: KubeObject): KubeObject =>
     ({ ...object, metadata: { ...object.metadata, resourceVersion: String(first) } });
   for (const { key, object } of everything(saved)) {
-    const kept = restored(saved, key, withoutNodeOwners(object));
+    const kept = replacements.has(key) ? null : restored(saved, key, withoutNodeOwners(object));
     if (kept !== null) place(made, key, kept === object ? object : stamped(kept));
   }
+  for (const [key, object] of replacements) if (object !== null) place(made, key, stamped(withoutNodeOwners(object)));
   for (const node of savedNodes(saved, firstNode)) place(made, keyOf(awaitedNodes, node), stamped(node));
   const mark = { apiVersion: 'v1', kind: 'Setting', metadata: { name: splitKey(restoreMarkKey).name } };
   place(made, restoreMarkKey, stamped(newborn(mark, { uid: randomUUID(), nowWallMs: Date.now() })));

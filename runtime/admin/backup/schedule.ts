@@ -12,6 +12,8 @@ export interface ScheduleOptions {
   readonly keep: number;
   /** Starts the name of each file. Other files in the directory are left alone. */
   readonly prefix: string;
+  /** Whether `save` includes the contents of claims. */
+  readonly hasContents?: boolean;
   save(path: string): Promise<unknown>;
   log(line: string): void;
 }
@@ -22,7 +24,7 @@ export interface Schedule {
   metrics(): readonly Family[];
 }
 
-export function createSchedule({ dir, intervalMs, keep, prefix, save, log }: ScheduleOptions): Schedule {
+export function createSchedule({ dir, intervalMs, keep, prefix, hasContents, save, log }: ScheduleOptions): Schedule {
   let lastSuccessMs = 0, failures = 0, lastError = '', busy = false;
   const pathAt = (ms: number): string => join(dir, `${prefix}${new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
   /** A backup from the future was made under a wrong clock, and must not postpone the next one. */
@@ -37,7 +39,7 @@ export function createSchedule({ dir, intervalMs, keep, prefix, save, log }: Sch
     for (const name of names) if (name.endsWith(partialSuffix)) await rm(join(dir, name), { force: true });
     await save(pathAt(nowMs));
     lastSuccessMs = nowMs;
-    log(`saved the backup ${pathAt(nowMs)} (without the contents of volumes)`);
+    log(`saved the backup ${pathAt(nowMs)} (${hasContents === true ? 'with' : 'without'} the contents of volumes)`);
     for (const ms of newestFirst.slice(keep - 1)) await rm(pathAt(ms), { force: true });
   }
 

@@ -40,16 +40,19 @@ interface Options { readonly name: string; readonly storageClassName: string; re
 
 const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '', patienceMs = 300_000;
 
-/** `prepare` gets each peer before its first start. */
-export async function startDatabaseCluster(prepare?: (peer: HostPeer) => unknown): Promise<DatabaseCluster> {
+/** `prepare` gets each peer before its first start. `founding` is the command of the first. */
+export async function startDatabaseCluster(
+  prepare?: (peer: HostPeer) => unknown,
+  { shoal = shoalCommand, founding = ['start'], lan = 0 } = {},
+): Promise<DatabaseCluster> {
   const problem = engineProblem() ?? (postgresBin === '' ? 'install the package postgresql' : null);
   if (problem !== null) throw new Error(problem);
   const flags = ['--runtime', 'process'];
   const cluster = await startHostCluster({
-    lans: [0, 0, 0], docker: false, flags,
+    lans: [lan, lan, lan], docker: false, flags, shoal,
     found(first, others) {
       for (const peer of [first, ...others]) prepare?.(peer);
-      return first.start([...shoalCommand, 'start', ...flags]);
+      return first.start([...shoal, ...founding, ...flags]);
     },
   });
   const { peers } = cluster;

@@ -17,6 +17,7 @@ import { createTokenSource } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
 import type { Wanted } from './wanted.ts';
 import { keyRingOf } from '../../../../cluster/api/access/keys.ts';
+import { awaitedRestore } from '../../../../cluster/state/volume-tasks.ts';
 
 export interface PodVolumes {
   pod(): Pod;
@@ -134,6 +135,8 @@ export function createPodVolumes(
 
   function notifyIfReady(): void {
     if (onReady === null || !mountedVolumes(pod).every(({ name }) => prepared.has(name))) return;
+    const restoring = awaitedRestore(services.state(), pod);
+    if (restoring !== null) return onFailure?.(restoring);
     const ready = onReady;
     onReady = null;
     ready();

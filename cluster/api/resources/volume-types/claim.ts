@@ -14,6 +14,7 @@ import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
 import { required } from '../validate.ts';
+import { isClosedForMove } from '../../../state/volume-tasks.ts';
 
 export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeClaim']> = {
   validate(errors, { claimName }, path) {
@@ -37,6 +38,7 @@ function boundVolume(claimName: string, context: VolumeContext): PersistentVolum
     return { error: 'PVC was not created for this pod (pod is not owner)' };
   }
   if (!isClaimBound(claim)) return { error: 'PVC is not bound' };
+  if (isClosedForMove(state, claim)) return { error: 'its data is being moved to a replicated volume' };
   const name = claim.spec.volumeName ?? '';
   const volume = get<PersistentVolume>(state, volumeKey(name));
   if (volume === null) return { error: `persistentvolume "${name}" not found` };

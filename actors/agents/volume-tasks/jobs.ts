@@ -1,0 +1,51 @@
+// Which volume tasks this node can work on now, and on what.
+
+import { dataAnnotation } from '../../../cluster/objects/local-data.ts';
+import { copyOn, isServing } from '../../../cluster/objects/replicated-volume.ts';
+import { localVolumeOf } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolume } from '../../../cluster/objects/storage.ts';
+import type { VolumeTask } from '../../../cluster/objects/volume-task.ts';
+import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../cluster/state/volume-tasks.ts';
+
+/** The volume that a backup reads, or that a restore or a move writes. */
+export interface Job {
+  readonly kind: 'local' | 'replicated';
+  readonly handle: string;
+  /** The work is void if this changes: the copy has been fenced, or the volume mounted anew. */
+  readonly tenure: string;
+}
+
+/** Null if the task is another node's, or has to wait. */
+export function jobOf(state: State, task: VolumeTask, node: string): Job | null {
+  if (task.phase !== 'running' && task.phase !== 'uploading') return null;
+  if (task.action !== 'restore' && task.node !== node) return null;
+  const volume = boundVolumeOf(state, task.action === 'move' ? moveTargetClaim(state, task) : claimOfTask(state, task));
+  if (volume === null) return null;
+  const local = localVolumeOf(volume);
+  if (local === null) return task.action === 'backup' ? copyJob(state, volume, node) : mountJob(state, volume, node);
+  const exists = task.action === 'backup' || volume.metadata.annotations?.[dataAnnotation] === 'created';
+  return local.node === node && exists ? { kind: 'local', handle: local.handle, tenure: local.handle } : null;
+}
+
+/** Whether a backup that has no job will never get one. */
+export function hasLostCopy(state: State, task: VolumeTask, node: string): boolean {
+  if (task.action !== 'backup' || task.node !== node || task.phase !== 'running') return false;
+  const record = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '');
+  return record !== null && copyOn(record, node)?.inSync !== true;
+}
+
+/** While an epoch starts, even a copy that is in sync may be overwritten by the primary, in no particular order. */
+function copyJob(state: State, { metadata: { name } }: PersistentVolume, node: string): Job | null {
+  const record = recordOf(state, name), copy = record && copyOn(record, node);
+  if (record === null || copy?.inSync !== true || !copy.report?.store) return null;
+  const isSettled = record.phase === 'blocked' || (['open', 'checkpointing'].includes(record.phase) && isServing(copy));
+  return isSettled ? { kind: 'replicated', handle: name, tenure: `${record.epoch}/${copy.run}` } : null;
+}
+
+function mountJob(state: State, { metadata: { name } }: PersistentVolume, node: string): Job | null {
+  const attachment = recordOf(state, name)?.attachment;
+  const isMounted = attachment?.node === node && attachment.report?.state === 'mounted' && attachment.pods.length > 0;
+  return isMounted ? { kind: 'replicated', handle: name, tenure: attachment.id } : null;
+}

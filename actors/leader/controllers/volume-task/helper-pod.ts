@@ -1,0 +1,41 @@
+// The pod that keeps a task's volume mounted. It does nothing else: the node's own programs copy the data.
+
+import { pod as podResource } from '../../../../cluster/api/resources/pod.ts';
+import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
+import { createOp, newborn, resources } from '../../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { taskLabel } from '../../../../cluster/objects/volume-task.ts';
+import type { VolumeTask } from '../../../../cluster/objects/volume-task.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { moveTargetOf } from '../../../../cluster/state/volume-tasks.ts';
+import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import { writeOne } from '../steps.ts';
+
+/** Built into every runtime, so it needs no registry. */
+const image = 'shoal.dev/sandbox:1';
+
+const placeOf = (task: VolumeTask): { readonly namespace: string; readonly name: string } =>
+  (task.action === 'move' ? moveTargetOf(task) : { namespace: task.claim.namespace, name: `shoal-restore-${task.metadata.uid}` });
+
+export function helperPodOf(state: State, task: VolumeTask): Pod | null {
+  const { namespace, name } = placeOf(task);
+  return get<Pod>(state, objectKey(resources.pods, namespace, name));
+}
+
+export function createHelperPod(task: VolumeTask, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+  const metadata = { ...placeOf(task), labels: { [taskLabel]: task.action } };
+  const resourcesOfHelper = { requests: { cpu: '0', memory: '0' }, limits: { cpu: '100m', memory: '32Mi' } };
+  const spec = {
+    ...task.action === 'move' && { nodeName: task.node, tolerations: [{ operator: 'Exists' }] },
+    automountServiceAccountToken: false, enableServiceLinks: false, terminationGracePeriodSeconds: 1,
+    containers: [{ name: 'hold', image, resources: resourcesOfHelper, volumeMounts: [{ name: 'data', mountPath: '/mnt' }] }],
+    volumes: [{ name: 'data', persistentVolumeClaim: { claimName: task.action === 'move' ? metadata.name : task.claim.name } }],
+  };
+  const pod = newborn({ apiVersion: 'v1', kind: 'Pod', metadata, spec }, { uid: newUid(), nowWallMs });
+  return writeOne(createOp(resources.pods, podResource.prepareCreate(podResource.defaults(pod))));
+}
+
+export const removeHelperPod = (pod: Pod, { nowWallMs }: ReconcileContext): Reconciliation =>
+  writeOne(deletion(resources.pods, pod, { nowWallMs }));

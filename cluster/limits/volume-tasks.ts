@@ -1,0 +1,25 @@
+// Limits of backing up, restoring and moving the contents of claims.
+
+export const volumeTaskLimits = {
+  /** Tasks in the state at once: more than one for each claim of a large cluster. */
+  tasksMax: 4_096,
+  /** Default of `--max-pause`. A liveness probe with Kubernetes' defaults tolerates this long. */
+  pauseMsDefault: 20_000,
+  /** One step of a task. A week is enough for a terabyte at 2 MB/s. */
+  stepTimeoutMs: 7 * 24 * 3_600_000,
+  /** Pause before a write to the task, or a question to the engine, is repeated. */
+  retryMs: 1_000,
+  /** Pause before a failed restore is tried again. It never gives up, because its pods can't start without it. */
+  restoreRetryMs: 30_000,
+  /** A backup starts again this often if a container starts, or its copy changes epoch, during the snapshot. */
+  attemptsMax: 4,
+  /** How long a move waits for its new volume, while the application still runs. */
+  prepareMsMax: 300_000,
+  /** A finished task stays this long for a client that has lost its connection. */
+  retentionMs: 3_600_000,
+  /** Characters of a program's error output that are kept. */
+  messageCharsMax: 600,
+  /** How often a command asks for progress, and how long it bears with a cluster that doesn't answer. */
+  pollMs: 500,
+  outageMsMax: 60_000,
+} as const;

@@ -1,0 +1,109 @@
+// Work on the contents of a claim, which a node does with the host's programs. No API path leads to a task, because it
+// may hold the credentials of a repository. They are dropped when it ends.
+
+import { objectKey, resourceName } from '../ids.ts';
+import type { ObjectKey } from '../ids.ts';
+import { rfc3339 } from './time.ts';
+import type { KubeObject } from './types.ts';
+
+export const volumeTasks = resourceName('_shoal/volumetasks');
+export const taskKey = (name: string): ObjectKey => objectKey(volumeTasks, '', name);
+
+/** A claim has one restore and one move at most, so those are named after it. */
+export const taskNameFor = (action: 'restore' | 'move', claimUid: string): string => `${action}-${claimUid}`;
+
+/** On the pod and the claim that exist only for a task. */
+export const taskLabel = 'shoal.dev/volume-task';
+
+/**
+ *     backup:   running → uploading → done
+ *     restore:  running → done
+ *     move:     preparing → stopping → running → copied → done
+ *
+ * The node takes a task out of `running` and `uploading`, and the leader out of the others. A restore never fails.
+ */
+export type TaskPhase = 'preparing' | 'stopping' | 'running' | 'uploading' | 'copied' | 'done' | 'failed';
+
+interface TaskBase extends KubeObject {
+  readonly claim: ClaimReference;
+  readonly phase: TaskPhase;
+  /** Where it runs. A restore follows its claim, and has no node until it first starts. */
+  readonly node: string | null;
+  /** How often a node has begun it. Only the latest attempt may report. */
+  readonly attempts: number;
+  /** Why it failed, or last failed. */
+  readonly message: string;
+  readonly finishedAt?: string;
+}
+
+export interface BackupTask extends TaskBase {
+  readonly action: 'backup';
+  /** Null once it has ended. */
+  readonly repository: Repository | null;
+  /** How long the pods of a local claim may be paused. With 0, their files are read while they run. */
+  readonly pauseMsMax: number;
+  readonly saved?: Saved;
+}
+
+export interface RestoreTask extends TaskBase {
+  readonly action: 'restore';
+  readonly repository: Repository | null;
+  readonly snapshot: Snapshot;
+}
+
+export interface MoveTask extends TaskBase {
+  readonly action: 'move';
+  readonly className: string;
+  readonly size: string;
+  /** The name of the local PersistentVolume. */
+  readonly source: string;
+  /** The uids of the pods that may have had the old volume open when the claim was closed to new ones. */
+  readonly stopping: readonly string[];
+}
+
+export type VolumeTask = BackupTask | RestoreTask | MoveTask;
+
+export interface ClaimReference { readonly namespace: string; readonly name: string; readonly uid: string }
+
+export interface Repository {
+  readonly location: string;
+  readonly password: string;
+  /** The credentials of its backend, as restic's environment variables. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Restic's id of it. Null if it is not known yet; a backup then creates the repository if there is none. */
+  readonly id: string | null;
+}
+
+export interface Snapshot {
+  readonly id: string;
+  readonly bytes: number;
+  /** Restic doesn't record the directory that it starts in. */
+  readonly root: { readonly uid: number; readonly gid: number; readonly mode: number };
+}
+
+export interface Saved {
+  readonly repositoryId: string;
+  /** Null if the claim was empty. */
+  readonly snapshot: Snapshot | null;
+  /** `point-in-time`: as after a power cut at one instant. `file-by-file`: each file as it was when it was read. */
+  readonly consistency: 'point-in-time' | 'file-by-file';
+  readonly pausedMs: number;
+}
+
+/** The variables that restic's backends read. Others, such as PATH or a password command, would run programs as root. */
+export const isRepositoryVariable = (name: string): boolean =>
+  /^((AWS|AZURE|B2|GOOGLE|OS|ST|RESTIC_REST|RESTIC_AWS)_\w+|RESTIC_(CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE))$/.test(name);
+
+/** Without the user name and password that a URL may hold. */
+export const withoutCredentials = (text: string): string => text.replace(/\/\/[^/\s]*@/g, '//');
+
+export const claimText = ({ namespace, name }: ClaimReference): string => `${namespace}/${name}`;
+
+export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
+
+export function finished<Task extends VolumeTask>(task: Task, problem: string | null, nowWallMs: number): Task {
+  return {
+    ...task, ...task.action !== 'move' && { repository: null },
+    phase: problem === null ? 'done' : 'failed', message: problem ?? '', finishedAt: rfc3339(nowWallMs),
+  };
+}

@@ -1,0 +1,39 @@
+// The port that runs restic and the host's file tools on the contents of claims.
+
+import type { Repository, Saved, Snapshot } from '../objects/volume-task.ts';
+
+/** Calls belong to one session, and are made one at a time. Nothing of a session outlives the peer. */
+export interface VolumeTasksPort {
+  call(op: string, call: TaskCall): void;
+  /** Ends the session: stops its programs, resumes what it paused and deletes its snapshot. No reply comes after this. */
+  end(): void;
+}
+
+export type TaskCall = CaptureCall | UploadCall | RestoreCall | CopyCall;
+
+/** Takes a snapshot on this node, after checking that the repository can be used. */
+export interface CaptureCall {
+  readonly call: 'capture';
+  readonly repository: Repository;
+  readonly source:
+    /** The containers are paused while the directory is copied. With a limit of 0 it is neither paused nor copied. */
+    | { readonly kind: 'local'; readonly handle: string; readonly containers: readonly string[]; readonly pauseMsMax: number }
+    /** This node's copy, whose store is running. */
+    | { readonly kind: 'replicated'; readonly handle: string };
+}
+
+/** Sends the session's snapshot to its repository. Replies with `saved`. */
+export interface UploadCall { readonly call: 'upload'; readonly claim: string }
+
+/** Replaces all that the target holds. It is verified and durable before the reply. */
+export interface RestoreCall {
+  readonly call: 'restore';
+  readonly repository: Repository;
+  readonly snapshot: Snapshot;
+  readonly target: { readonly handle: string } | { readonly path: string };
+}
+
+/** Replaces all that `path` holds with a local volume's files. They are verified and durable before the reply. */
+export interface CopyCall { readonly call: 'copy'; readonly handle: string; readonly path: string }
+
+export type TaskReply = { readonly ok: true; readonly saved?: Saved } | { readonly ok: false; readonly message: string };

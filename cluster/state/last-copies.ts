@@ -1,0 +1,67 @@
+// Whether a node may be drained or removed, as far as the copies of replicated volumes go.
+
+import { objectKey } from '../ids.ts';
+import type { Op } from '../objects/commands.ts';
+import { isReadyNode } from '../objects/conditions.ts';
+import { resources, updateOp } from '../objects/objects.ts';
+import { isHandingOver } from '../objects/replicated-class.ts';
+import { storageNodeKey } from '../objects/replicated-volume.ts';
+import type { StorageNode } from '../objects/replicated-volume.ts';
+import type { Node } from '../objects/types.ts';
+import { get, list } from './query.ts';
+import { allVolumeHealth, volumesRelyingOn } from './replicated-volumes.ts';
+import type { VolumeHealth } from './replicated-volumes.ts';
+import type { State } from './state.ts';
+
+export const volumeText = ({ claim, name }: VolumeHealth): string => (claim === null ? `volume ${name}` : `claim ${claim}`);
+
+/** Says which volumes have no good copy but the one on this node; null if there are none. */
+export function lastCopyProblem(state: State, node: string): string | null {
+  const [first, ...others] = volumesRelyingOn(state, node, () => 1);
+  if (first === undefined) return null;
+  return `node ${node} holds the last good copy of ${volumeText(first)}${others.length === 0 ? '' : ` and of ${others.length} more`}`;
+}
+
+export interface LeaveObstacle {
+  readonly message: string;
+  /** Another node can take the copy, and will once this one is cordoned. */
+  readonly passes: boolean;
+}
+
+/**
+ * A node that is up must leave each volume with enough good copies for writes, and any node with one. The last copy
+ * doesn't count if its node is cordoned: that node may be leaving too.
+ */
+export function leaveObstacle(state: State, name: string): LeaveObstacle | null {
+  const nodeNamed = (each: string): Node | null => get<Node>(state, objectKey(resources.nodes, '', each));
+  const node = nodeNamed(name), isUp = node !== null && isReadyNode(node);
+  const obstacles = allVolumeHealth(state).flatMap((volume): LeaveObstacle[] => {
+    const own = volume.copies.find((copy) => copy.node === name);
+    if (own?.current !== true) return [];
+    const good = volume.copies.filter((copy) => copy !== own && copy.state === 'InSync').flatMap((copy) => nodeNamed(copy.node) ?? []);
+    const isLast = good.every(isHandingOver);
+    if (!isLast && (!isUp || good.length >= volume.requiredCopies)) return [];
+    const message = isLast
+      ? `it holds the last good copy of ${volumeText(volume)}${good.length === 0 ? '' : ' but for those on cordoned nodes'}`
+      : `${volumeText(volume)} would have too few good copies for writes`;
+    return [{ message, passes: isUp && own.state === 'InSync' && canTakeCopy(state, volume, name) }];
+  });
+  return obstacles.find(({ passes }) => !passes) ?? obstacles[0] ?? null;
+}
+
+/** A node with copies is cordoned before it leaves, so that two that leave at once don't count on each other. */
+export function cordonBeforeLeaving(state: State, name: string): Op | null {
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  if (node === null || isHandingOver(node) || volumesRelyingOn(state, name, () => Infinity).length === 0) return null;
+  return updateOp(resources.nodes, node, { ...node, spec: { ...node.spec, unschedulable: true } });
+}
+
+function canTakeCopy(state: State, volume: VolumeHealth, leaving: string): boolean {
+  return list<Node>(state, resources.nodes).some((node) => {
+    const { name } = node.metadata, copy = volume.copies.find((each) => each.node === name);
+    if (name === leaving || !isReadyNode(node) || isHandingOver(node)) return false;
+    if (copy !== undefined) return ['Creating', 'Resyncing', 'Stale'].includes(copy.state);
+    const report = get<StorageNode>(state, storageNodeKey(name));
+    return report !== null && report.problem === null && report.freeBytes >= volume.sizeBytes;
+  });
+}

@@ -1,0 +1,55 @@
+// The claims of volume tasks, and the pods that must wait for them.
+
+import { resources } from '../objects/objects.ts';
+import { isEnded } from '../objects/pod-state.ts';
+import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import type { Pod } from '../objects/types.ts';
+import { claimText, isFinished, taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
+import type { ClaimReference, MoveTask, VolumeTask } from '../objects/volume-task.ts';
+import { get, list } from './query.ts';
+import type { State } from './state.ts';
+
+export const allTasks = (state: State): readonly VolumeTask[] => list<VolumeTask>(state, volumeTasks);
+
+/** Null if the claim is gone, even if another has its name. */
+export function claimOfTask(state: State, { claim: { namespace, name, uid } }: VolumeTask): PersistentVolumeClaim | null {
+  const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+  return claim?.metadata.uid === uid ? claim : null;
+}
+
+export const boundVolumeOf = (state: State, claim: PersistentVolumeClaim | null): PersistentVolume | null =>
+  (claim !== null && isClaimBound(claim) ? get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? '')) : null);
+
+export const podsUsing = (state: State, { namespace, name }: ClaimReference): readonly Pod[] =>
+  list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod) && claimNamesOf(pod).includes(name));
+
+/** Where a move keeps its new volume until the data has been verified. Its helper pod has the same name. */
+export const moveTargetOf = ({ metadata }: MoveTask): Omit<ClaimReference, 'uid'> =>
+  ({ namespace: 'kube-system', name: `shoal-move-${metadata.uid}` });
+
+export function moveTargetClaim(state: State, task: MoveTask): PersistentVolumeClaim | null {
+  const { namespace, name } = moveTargetOf(task);
+  return get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+}
+
+export function unfinishedTask(state: State, action: 'restore' | 'move', claimUid: string): VolumeTask | null {
+  const task = get<VolumeTask>(state, taskKey(taskNameFor(action, claimUid)));
+  return task === null || isFinished(task) ? null : task;
+}
+
+/** No pod may mount the claim, because its data is being copied. */
+export const isClosedForMove = (state: State, claim: PersistentVolumeClaim): boolean =>
+  (unfinishedTask(state, 'move', claim.metadata.uid)?.phase ?? 'preparing') !== 'preparing';
+
+/** Why the pod's volumes may be mounted but not used yet; null if they may. */
+export function awaitedRestore(state: State, pod: Pod): string | null {
+  for (const name of claimNamesOf(pod)) {
+    const claim = get(state, claimKey(pod.metadata.namespace, name));
+    const task = claim && unfinishedTask(state, 'restore', claim.metadata.uid);
+    if (task === null) continue;
+    const failure = task.message === '' ? '' : `; the last attempt failed: ${task.message}`;
+    return `claim ${claimText(task.claim)} is being restored from a backup${failure}`;
+  }
+  return null;
+}

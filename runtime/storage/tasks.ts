@@ -1,0 +1,93 @@
+// The port for volume tasks. Each session is a process (tasks/main.ts) that cleans up and exits when its input ends,
+// and so also when the peer dies. A lock keeps the next session waiting until it has.
+
+import { spawn } from 'node:child_process';
+import { extname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
+import type { HostEvent } from '../../cluster/ports.ts';
+import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
+import { toolEnvironment } from '../host/launcher.ts';
+
+export interface VolumeTasksOptions {
+  /** The peer's directory. */
+  readonly dir: string;
+  /** The processes of a container, for pausing it. */
+  pidsOf(container: string): readonly number[];
+  deliver(event: HostEvent<'volumeTasks'>): void;
+}
+
+/** One line of a session's input. */
+export interface SessionRequest {
+  readonly call: TaskCall;
+  /** For each container to pause. */
+  readonly pids: readonly (readonly number[])[];
+}
+
+const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.filename)}`);
+
+export function createVolumeTasks({ dir, pidsOf, deliver }: VolumeTasksOptions): VolumeTasksPort {
+  let session: Session | null = null;
+  return {
+    call(op, call) {
+      const source = call.call === 'capture' ? call.source : null;
+      const pids = source?.kind === 'local' && source.pauseMsMax > 0 ? source.containers.map(pidsOf) : [];
+      session ??= startSession(dir);
+      session.send({ call, pids }, (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }));
+    },
+    end() {
+      session?.end();
+      session = null;
+    },
+  };
+}
+
+interface Session {
+  send(request: SessionRequest, done: (reply: TaskReply) => void): void;
+  end(): void;
+}
+
+function startSession(dir: string): Session {
+  const { NODE_OPTIONS: _options, ...env } = toolEnvironment();
+  const command = [join(dir, 'runtime', 'volume-tasks.lock'), process.execPath, '--disable-warning=ExperimentalWarning', program, dir];
+  const child = spawn('flock', command, { cwd: '/', env, detached: true });
+  let pending: { readonly request: SessionRequest; done(reply: TaskReply): void } | null = null;
+  let errors = '', failure: string | null = null;
+
+  function reply(result: TaskReply): void {
+    const done = pending?.done;
+    pending = null;
+    done?.(result);
+  }
+
+  child.stdin.on('error', () => {});
+  child.stderr.on('data', (chunk: Buffer) => { errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax); });
+  createInterface({ input: child.stdout }).on('line', (line) => reply(JSON.parse(line) as TaskReply));
+  child.on('error', () => { failure = 'this needs Linux and flock; install the package util-linux'; });
+  child.on('close', () => {
+    // A session that was killed could not resume what it had paused.
+    for (const pid of pending?.request.pids.flat() ?? []) resume(pid);
+    failure ??= `the helper process has ended: ${errors.trim() || 'it was killed'}`;
+    reply({ ok: false, message: failure });
+  });
+  child.unref();
+  return {
+    send(request, done) {
+      pending = { request, done };
+      if (failure === null) child.stdin.write(`${JSON.stringify(request)}\n`);
+      else setImmediate(reply, { ok: false, message: failure });
+    },
+    end() {
+      pending = null;
+      child.stdin.end();
+    },
+  };
+}
+
+function resume(pid: number): void {
+  try {
+    process.kill(pid, 'SIGCONT');
+  } catch {
+    // It has exited.
+  }
+}

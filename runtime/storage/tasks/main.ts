@@ -1,0 +1,25 @@
+// One session of volume tasks. Its argument is the peer's directory. It answers each line of input with a line.
+
+import { createInterface } from 'node:readline';
+import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
+import type { SessionRequest } from '../tasks.ts';
+import { createSession } from './session.ts';
+
+const ending = new AbortController();
+const session = createSession(process.argv[2] ?? '', ending.signal);
+const input = createInterface({ input: process.stdin });
+let work = Promise.resolve();
+
+process.title = 'shoal-volume-task';
+process.stdout.on('error', () => {});
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => input.close());
+
+input.on('line', (line) => {
+  work = session.run(JSON.parse(line) as SessionRequest)
+    .catch((error: Error): TaskReply => ({ ok: false, message: error.message }))
+    .then((reply) => void process.stdout.write(`${JSON.stringify(reply)}\n`));
+});
+input.on('close', () => {
+  ending.abort();
+  void work.then(session.close).finally(() => process.exit());
+});

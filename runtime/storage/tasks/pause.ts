@@ -1,0 +1,55 @@
+// Pauses containers with SIGSTOP, which works alike on every runtime, so that their files stand still.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const pollMs = 5;
+
+/** Runs `work` once every thread has stopped, and resumes them whatever happens. */
+export async function whilePaused(pids: readonly number[], signal: AbortSignal, work: () => Promise<unknown>): Promise<void> {
+  const paused = new Set<number>();
+  try {
+    // A process may fork before it stops, and a write that has begun finishes first.
+    for (let found = pids; ;) {
+      for (const pid of found) if (send(pid, 'SIGSTOP')) paused.add(pid);
+      while (![...paused].every(hasStopped)) await sleep(pollMs, undefined, { signal });
+      found = paused.size === 0 ? [] : childrenOf(paused).filter((pid) => !paused.has(pid));
+      if (found.length === 0) break;
+    }
+    await work();
+    if (![...paused].every(hasStopped)) throw new Error('something resumed the pod while its files were copied; try again');
+  } finally {
+    // Children first, so that a shell doesn't find its job stopped.
+    for (const pid of [...paused].sort((a, b) => b - a)) send(pid, 'SIGCONT');
+  }
+}
+
+function send(pid: number, signal: NodeJS.Signals): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
+    throw new Error("this peer may not pause the claim's pods; run it as root, or pass --max-pause 0s");
+  }
+}
+
+/** The state and the parent's pid; empty if the process is gone. */
+function statOf(path: string): string[] {
+  try {
+    const text = readFileSync(`${path}/stat`, 'utf8');
+    return text.slice(text.lastIndexOf(')') + 2).split(' ', 2);
+  } catch {
+    return [];
+  }
+}
+
+function hasStopped(pid: number): boolean {
+  try {
+    return readdirSync(`/proc/${pid}/task`).every((thread) => 'TtZX'.includes(statOf(`/proc/${pid}/task/${thread}`)[0] ?? 'X'));
+  } catch {
+    return true;
+  }
+}
+
+const childrenOf = (parents: ReadonlySet<number>): number[] =>
+  readdirSync('/proc').filter((name) => /^\d+$/.test(name) && parents.has(Number(statOf(`/proc/${name}`)[1]))).map(Number);
