@@ -1,5 +1,6 @@
 // How QEMU's programs reach a store: NBD over TLS, with a pre-shared key that they read from a file.
 
+import { getDiffieHellman } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
@@ -29,6 +30,14 @@ export function writeKey(directory: string, key: string): void {
   if (!/^([0-9a-f]{2}){16,64}$/.test(key)) throw new Error('the key of a replicated volume must be 16 to 64 bytes in hexadecimal');
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   replaceFile(join(directory, 'keys.psk'), `qemu:${key}\n`, { durable: false });
+}
+
+/** Without this file, a server spends seconds at each start in the search for a prime. It holds group 14 of RFC 3526. */
+export function writeDhParameters(directory: string): void {
+  // In DER, a sequence of two integers: the prime, of 2,048 bits, and the generator 2.
+  const der = Buffer.from(`308201080282010100${getDiffieHellman('modp14').getPrime('hex')}020102`, 'hex');
+  const pem = `-----BEGIN DH PARAMETERS-----\n${der.toString('base64').replace(/.{64}/g, '$&\n')}\n-----END DH PARAMETERS-----\n`;
+  replaceFile(join(directory, 'dh-params.pem'), pem, { durable: false });
 }
 
 /** Calls `use` with a private directory that holds the key, and may hold other temporary files. */

@@ -12,7 +12,7 @@ import { openCopy, reserve, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
 import { awaitMonitor, poll, readRecord, removeDaemon, startDaemon, storageDaemon, updateRecord, withMonitor } from './daemon.ts';
 import { withListener } from './listener.ts';
-import { tlsArguments, writeKey } from './nbd.ts';
+import { tlsArguments, writeDhParameters, writeKey } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import { copyFile, safeName } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
@@ -57,6 +57,7 @@ export async function openStore(paths: VolumePaths, host: string, { copy, sizeBy
   await closeStore(paths);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
   writeKey(keysOf(paths), randomBytes(32).toString('hex'));
+  writeDhParameters(keysOf(paths));
   async function start(isDirect: boolean): Promise<void> {
     const disk = { 'driver': 'file', 'node-name': 'disk', 'filename': file, ...isDirect && { cache: { direct: true }, aio: 'native' } };
     const command = storageDaemon(daemon, [
