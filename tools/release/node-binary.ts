@@ -1,0 +1,29 @@
+// The Node that a release brings: the build that a checkout runs, for either architecture.
+
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { npmPack, run } from './programs.ts';
+
+export const architectures = ['amd64', 'arm64'] as const;
+export type Architecture = (typeof architectures)[number];
+
+/** As Node and npm name them. */
+export const cpus: Readonly<Record<Architecture, string>> = { amd64: 'x64', arm64: 'arm64' };
+
+/** A test keeps this equal to the version of `node` in package.json. */
+export const nodeVersion = '24.21.0';
+
+/** From `npm view node-linux-CPU@VERSION dist.integrity`. The lock file doesn't cover these packages. */
+const integrity: Readonly<Record<Architecture, string>> = {
+  amd64: 'sha512-3nULszZ5X0fciYpG0t6TrdApJzAn8+FlINP6OiMX7V8HrvpATPN936U1LlReOJriLRa4e8yEqQBYCnLyPNAs7Q==',
+  arm64: 'sha512-FpJRPEz2OvvTLfjIOlNGFY9JLPMKgl5m+d4oGYBLg24kJ1mmvN1Zl/HPJgF4HDaJ51ISev1l1cRZ/DM+keXW5g==',
+};
+
+/** Puts `bin/node` into the tree, and returns Node's license. */
+export function installNode(arch: Architecture, tree: string, work: string): string {
+  const name = `node-linux-${cpus[arch]}@${nodeVersion}`, tarball = npmPack(name, work);
+  const found = `sha512-${createHash('sha512').update(readFileSync(tarball)).digest('base64')}`;
+  if (found !== integrity[arch]) throw new Error(`${name} has the checksum ${found}; expected ${integrity[arch]}`);
+  run('tar', ['-C', tree, '--strip-components=1', '--no-same-owner', '-xzf', tarball, 'package/bin/node']);
+  return run('tar', ['-xzOf', tarball, 'package/LICENSE']);
+}

@@ -1,0 +1,39 @@
+// Lays out what a release installs: the npm package, its dependencies as the lock file pins them, and Node.
+
+import { chmodSync, copyFileSync, globSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { licenses } from '../build/licenses.ts';
+import { cpus, installNode, nodeVersion } from './node-binary.ts';
+import type { Architecture } from './node-binary.ts';
+import { run } from './programs.ts';
+
+export interface TreeOptions {
+  readonly checkout: string;
+  /** What `npm pack` made. */
+  readonly tarball: string;
+  readonly arch: Architecture;
+  /** The folder to create. */
+  readonly tree: string;
+  readonly work: string;
+}
+
+export const licensesFile = 'THIRD-PARTY-LICENSES';
+
+/** Only compilers and programs that import the library read these. They have the npm package. */
+const unneeded = ['dist', 'package-lock.json', 'node_modules/.package-lock.json', '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}'];
+
+export function stageTree({ checkout, tarball, arch, tree, work }: TreeOptions): void {
+  mkdirSync(tree, { recursive: true });
+  run('tar', ['-C', tree, '--strip-components=1', '--no-same-owner', '-xzf', tarball]);
+  copyFileSync(join(checkout, 'package-lock.json'), join(tree, 'package-lock.json'));
+  const target = ['--os=linux', `--cpu=${cpus[arch]}`, '--libc=glibc'];
+  run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-bin-links', '--no-audit', '--no-fund', ...target], tree);
+
+  const packages = globSync('{,**/}node_modules/{*,@*/*}/package.json', { cwd: tree }).map((path) => join(tree, path));
+  const nodeLicense = installNode(arch, tree, work);
+  writeFileSync(join(tree, licensesFile), `== Node.js ${nodeVersion} ==\n\n${nodeLicense}\n${licenses(packages)}`);
+  for (const path of globSync(unneeded, { cwd: tree })) rmSync(join(tree, path), { recursive: true, force: true });
+
+  symlinkSync('../runtime/cli/shoal', join(tree, 'bin', 'shoal'));
+  for (const program of ['runtime/cli/shoal', 'bin/node']) chmodSync(join(tree, program), 0o755);
+}
