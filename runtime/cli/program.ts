@@ -30,6 +30,7 @@ import { evictionHard, systemReserved } from './resource-flags.ts';
 import { addUpgrade } from './upgrade.ts';
 import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
 import { addElectionFlags } from './election-flags.ts';
+import { addOidcFlags } from './oidc-flags.ts';
 import { kubeletFlags } from './kubelet-flags.ts';
 import { addVolumeCommands } from './volume-flags.ts';
 
@@ -86,7 +87,7 @@ function peerFlags(command: Command): Command {
     .option('--audit-log-maxsize <MB>', 'rotate the audit log at this size (default: 100)',
       number)
     .option('--audit-log-maxbackup <n>', 'number of rotated audit logs to keep (default: all)', number);
-  return addBackupFlags(addNetworkFlags(kubeletFlags(addElectionFlags(common))));
+  return addBackupFlags(addNetworkFlags(kubeletFlags(addElectionFlags(addOidcFlags(common)))));
 }
 
 function endpointOption(): Option {

@@ -24,6 +24,8 @@ import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
 import { policySetting } from '../peer/scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
+import { oidcSettings } from './oidc-flags.ts';
+import type { OidcFlags } from './oidc-flags.ts';
 import { refuseApiPort, refuseUnreachable, wasGivenUp } from '../admin/join-checks.ts';
 import { chooseAddress, watchAddress } from '../admin/node-address.ts';
 import { runningPeer } from '../admin/pid.ts';
@@ -35,7 +37,7 @@ import type { ElectionFlags } from './election-flags.ts';
 import { mergeKubeletFlags } from './kubelet-flags.ts';
 import type { KubeletFlags } from './kubelet-flags.ts';
 
-export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, LogSettings, NetworkFlags {
+export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, LogSettings, NetworkFlags, OidcFlags {
   readonly dir: string;
   readonly name?: string;
   readonly nodeIp?: string;
@@ -135,6 +137,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     schedulerPolicy: policySetting(flags.schedulerPolicy) ?? known.schedulerPolicy,
     backup: await backupSettings(flags, known.backup),
     audit: auditOf(flags, known.audit),
+    oidc: oidcSettings(flags, known.oidc),
   };
   if (known.membership === 'member' && settings.name !== known.name) {
     throw new Error(`the cluster knows this peer as "${known.name}"; to rename it, run \`shoal leave\` and join again`);

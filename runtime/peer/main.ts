@@ -81,6 +81,7 @@ export async function startPeer(dir: string, given: Settings,
   countBuffersWithHeap();
   const warn = atLevel(log, 'warn');
   const schedulingPolicy = await loadSchedulingPolicy(given.schedulerPolicy);
+  const issuer = given.oidc && (await import('../api/oidc/authenticator.ts')).createAuthenticator(given.oidc, log);
   protectFromOomKiller();
   const events = createInbox(), audit = openAudit(given.audit, atLevel(log, 'error'));
   const { encryptionKeyFile: keyFile } = given;
@@ -114,7 +115,7 @@ export async function startPeer(dir: string, given: Settings,
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
   const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
-  const clients = createClients(events.deliver, undefined, undefined, imageStore.serve);
+  const clients = createClients(events.deliver, undefined, issuer, imageStore.serve);
   const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
   const dns = createDns({ deliver: events.deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));

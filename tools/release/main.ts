@@ -8,7 +8,7 @@ import { basename, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { thisRelease } from '../../cluster/release.ts';
 import { writeDebianPackage } from './debian.ts';
-import { architectures } from './node-binary.ts';
+import { architectures, nodeVersion } from './node-binary.ts';
 import type { Architecture } from './node-binary.ts';
 import { npmPack, run, sourceDate } from './programs.ts';
 import { stageTree } from './tree.ts';
@@ -22,6 +22,9 @@ const checkout = join(import.meta.dirname, '..', '..'), out = resolve(flags.out)
 const work = mkdtempSync(join(tmpdir(), 'shoal-release-'));
 process.umask(0o022);
 try {
+  if (process.versions.node !== nodeVersion) {
+    throw new Error(`a release brings Node ${nodeVersion}, but this checkout runs ${process.versions.node}; see node-binary.ts`);
+  }
   const tarball = npmPack(checkout, work);
   mkdirSync(out, { recursive: true });
   const files = flags.arch.flatMap((arch) => build(tarball, arch));

@@ -10,7 +10,7 @@ export type Architecture = (typeof architectures)[number];
 /** As Node and npm name them. */
 export const cpus: Readonly<Record<Architecture, string>> = { amd64: 'x64', arm64: 'arm64' };
 
-/** A test keeps this equal to the version of `node` in package.json. */
+/** Raise this and the checksums together with `node` in package.json; `npm run release` checks that they agree. */
 export const nodeVersion = '24.21.0';
 
 /** From `npm view node-linux-CPU@VERSION dist.integrity`. The lock file doesn't cover these packages. */
