@@ -44,6 +44,13 @@ test('a restarted peer adopts the daemons without a new epoch', () => {
   assert.equal([scene.running(), scene.record().attachment.id, scene.record().epoch], [...before, epoch]);
 });
 
+test('the database moves when its peer stops and stays away', () => {
+  const scene = database();
+  scene.world.replication.writeUntil(0);
+  scene.strike({ kind: 'roll', order: [2], everyMs: 400_000, forMs: 200_000 });
+  scene.until('a new mount', () => scene.record().attachment?.node !== 'peer-2' && scene.record().attachment?.report?.state === 'mounted', 100_000);
+});
+
 test('a killed store or writer is replaced under a new epoch, and the pod runs on', () => {
   const scene = database(), before = scene.running();
   for (const [peer, harm] of [[3, 'store'], [2, 'store'], [2, 'writer'], [1, 'paused']]) {

@@ -46,8 +46,7 @@ function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, 
   if (report?.state === 'failed') return facts.hasWaited(`${id} failed`, replicatedLimits.replaceAfterMs);
   // The new epoch stops the node's writes, but only the end of its lease stops its reads.
   if (pods.length > 0 || facts.isLeased(node)) return false;
-  const { presence } = facts.node(node);
-  if (presence === 'down' || presence === 'gone' || facts.isDeleted) return true;
+  if (facts.node(node).presence !== 'up' || facts.isDeleted) return true;
   // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
   return facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs);
 }
