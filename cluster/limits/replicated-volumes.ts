@@ -72,6 +72,8 @@ export const replicatedLimits = {
   createTimeoutMs: 15_000,
   /** How often a claim that can't be provisioned, or a class that waits for a feature level, is looked at again. */
   provisionRetryMs: 5_000,
+  /** How often a node looks for the engine and measures its free space. */
+  capacityPollMs: 10_000,
   /** Free space is reported again once it has changed by this share, and by the size of the smallest volume. */
   capacityChangePercent: 5,
 } as const;

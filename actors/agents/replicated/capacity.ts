@@ -12,6 +12,8 @@ import type { PeerServices } from '../../services.ts';
 import { syncMachine } from '../pod/volumes/sync-machine.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
 
+const capacityMachine = syncMachine.provide({ delays: { resync: replicatedLimits.capacityPollMs } });
+
 export interface CapacityReporter {
   /** Measures now, and at intervals from then on. */
   measure(): void;
@@ -21,7 +23,7 @@ export interface CapacityReporter {
 export function createCapacityReporter(services: PeerServices): CapacityReporter {
   const { name } = services.self;
   const sync = (): void => callEngine(services, { call: 'capacity' }, (reply) => report(reply, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })));
-  const actor = startRoot(syncMachine, { id: 'replicated-volumes/capacity', clock: services.clock, input: { sync } });
+  const actor = startRoot(capacityMachine, { id: 'replicated-volumes/capacity', clock: services.clock, input: { sync } });
 
   function report(reply: StorageReply, done: (ok: boolean) => void): void {
     const found = reply.ok ? { problem: null, freeBytes: reply.freeBytes ?? 0 } : { problem: reply.message, freeBytes: 0 };
