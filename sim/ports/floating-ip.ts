@@ -41,7 +41,6 @@ export function createSimLan(scheduler: SimScheduler, passes: (from: PeerId, to:
   }
 
   function probe(name: string, ip: string): FloatingIpReply {
-    if (!isPlugged(name)) return { type: 'free' };
     const rival = [...hosts.keys()].find((other) => other !== name && isPlugged(other) && heldBy(other).includes(ip));
     const usedBy = foreign.has(ip) ? foreignMac : rival;
     return usedBy === undefined ? { type: 'free' } : { type: 'in-use', usedBy };

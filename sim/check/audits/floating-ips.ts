@@ -17,9 +17,7 @@ export function auditFloatingIps({ nodes, report }: AuditContext): Audit {
   return {
     everySecond() {
       const thief = nodes().find((node) => node.floatingIps().includes(printerAddress));
-      // A host without its cable can't hear the printer.
-      const wasCut = thief !== undefined && nodes().some((node) => node.suffered(['flap', 'clog'], 0));
-      if (thief !== undefined && !wasCut) report(oracle, `${thief.name} answers for ${printerAddress}, which another host has`);
+      if (thief !== undefined) report(oracle, `${thief.name} answers for ${printerAddress}, which another host has`);
     },
     unsettled(view) {
       const live = nodes().filter(({ lost }) => !lost), { virtualIP, loadBalancerRange } = settingsIn(view);
