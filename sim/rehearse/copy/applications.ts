@@ -55,7 +55,9 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
     const keepsNothing = controller === 'daemon' || controller === 'job';
     const application: RehearsedApplication = {
       id, name: displayName(owner), ready: own.filter(isReady).length, replicas,
-      startup: startupOf(id, own, spec), stopSeconds: stopSecondsOf(spec), dependsOn: found,
+      startup: startupOf(id, own, spec), stopSeconds: stopSecondsOf(spec),
+      // A Job serves nobody, and retries by itself.
+      dependsOn: controller === 'job' ? found.filter(({ source }) => source === 'declared') : found,
       ...autoscaler && { autoscaler },
       ...needed !== undefined && isNeedValid
         && { needs: { replicas: needed === 'majority' ? quorum(replicas) : Number(needed), source: 'annotation' } },
