@@ -47,6 +47,8 @@ export function assumptionsOf(snapshot: Snapshot, inventory: Inventory, settings
       ofKind<PersistentVolume>(snapshot.objects.foundation, 'PersistentVolume')
         .filter((volume) => isReplicatedVolume(volume) && snapshot.copies[volume.metadata.name] === undefined)
         .flatMap(({ spec }) => spec.claimRef?.name ?? [])),
+    ...ofKind<PersistentVolume>(snapshot.objects.foundation, 'PersistentVolume').some(isReplicatedVolume)
+      ? ['Every node can mount replicated volumes; `shoal doctor` checks that.'] : [],
     'Programs exit promptly on SIGTERM, and no autoscaler adds nodes.',
   ];
 }

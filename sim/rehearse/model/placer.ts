@@ -11,6 +11,8 @@ import { taintUnreachable, taintUnschedulable } from '../../../actors/leader/nod
 import { revision } from '../../../cluster/ids.ts';
 import type { ObjectKey, ResourceName } from '../../../cluster/ids.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { storageNodes } from '../../../cluster/objects/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/replicated-volume.ts';
 import { candidateOf } from '../../../cluster/objects/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/scheduling-policy.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
@@ -28,6 +30,7 @@ export type Decision =
 const viewed = new Map<string, ResourceName>([
   ['Namespace', resources.namespaces], ['Node', resources.nodes], ['Pod', resources.pods],
   ['PersistentVolume', storage.volumes], ['PersistentVolumeClaim', storage.claims], ['StorageClass', storage.classes],
+  ['StorageNode', storageNodes],
 ]);
 
 export class Placer {
@@ -45,6 +48,8 @@ export class Placer {
     // The policy's own filter stays last, so it only sees nodes where the pod fits.
     this.#profile = { ...profile, filters: profile.filters.toSpliced(-1, 0, ...volumeFilters(snapshot)) };
     for (const node of snapshot.nodes) this.setNode(node, snapshot.down.includes(node.name) ? 'dead' : 'ready');
+    // Every node is taken to have the engine of replicated volumes.
+    for (const { name } of snapshot.nodes) this.put({ apiVersion: 'v1', kind: 'StorageNode', metadata: { ...unstored, name }, problem: null } as StorageNode);
     for (const object of [...foundation, ...pods]) if (viewed.has(object.kind)) this.put(object);
     this.checkpoint();
   }

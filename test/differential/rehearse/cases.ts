@@ -65,7 +65,7 @@ const apart = (app, topologyKey) => ({
 });
 
 const kinds = {
-  plain: (subject, name, random) => addApp(subject, name, 1 + random.below(4), { cpu: 100 * (1 + random.below(5)) }),
+  plain: (subject, name, random) => addApp(subject, name, 1 + random.below(3), { cpu: 100 * (1 + random.below(5)) }),
   large: (subject, name, random) => addApp(subject, name, subject.nodes.length - random.below(3), { cpu: 2100 }),
   pooled: (subject, name, random) => addApp(subject, name, 2, { cpu: pick(random, [300, 1200]), pod: { nodeSelector: { pool: 'a' } } }),
   apart: (subject, name, random) => addApp(subject, name, 2, { pod: apart(name, pick(random, [hostLabel, zoneLabel])) }),
@@ -133,7 +133,7 @@ const bulky = ['large', 'sandboxed', 'urgent', 'pooled'];
 
 export function generateCase(seed) {
   const random = createRandom(seed), subject = createCase(`case-${seed}`, 4 + random.below(3), 2 + random.below(2));
-  const kind = pick(random, ['node', 'node', 'zone', 'drain']), target = pick(random, subject.nodes), chosen = new Set();
+  const kind = pick(random, ['node', 'zone', 'zone', 'drain']), target = pick(random, subject.nodes), chosen = new Set();
   while (chosen.size < 3) {
     const next = pick(random, Object.keys(kinds));
     const isCrowded = bulky.includes(next) && [...chosen].some((other) => bulky.includes(other) && `${other}${next}` !== 'largeurgent');
