@@ -18,4 +18,10 @@ export const networkMutants: readonly Mutant[] = [
     edits: [{ file: 'actors/agents/service/backends.ts', find: 'if (!ready && !draining) continue;', replace: '' }],
     draw: { classes: ['crash', 'containers'], chaosOnly: true },
   },
+  {
+    name: 'address-never-announced', area: 'controllers', oracle: 'addresses-float',
+    what: 'a node takes a floating address without telling the LAN',
+    edits: [{ file: 'actors/agents/floating-ip/holding.ts', find: 'lifetimeSeconds, announce });', replace: 'lifetimeSeconds, announce: [] });' }],
+    draw: { classes: ['crash'], chaosOnly: true, users: ['announcer'] },
+  },
 ];

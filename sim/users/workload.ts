@@ -58,6 +58,7 @@ import { startScaler } from './scaler.ts';
 import { startSigner } from './signer.ts';
 import { startSingleton } from './singleton.ts';
 import { startTinkerer } from './tinkerer.ts';
+import { startAnnouncer } from './announcer.ts';
 import { startTuner } from './tuner.ts';
 import type { WatcherOptions } from './watcher.ts';
 import type { World } from '../world/world.ts';
@@ -182,6 +183,7 @@ export function startUsers(world: World): readonly string[] {
   user('tuner', (client) => startTuner(client, nodes, during));
   user('elector', (client) => startElector(client, world, during));
   user('keeper', (client) => startKeeper(client, world, during));
+  user('announcer', (client) => startAnnouncer(client, during));
   watched.forEach((what, n) => {
     user(`watcher-${n + 1}`, (client) => startWatcher(client, { ...what, oracle: checker.watches }));
   });
