@@ -62,9 +62,9 @@ export async function runOperatorTest(file: string, command: readonly string[], 
 
   const result = await search({
     scenario, stages, program, credentials: await createCredentials(), kubeconfig: join(temporary, 'kubeconfig'),
-    realTime: flags.realTime === true,
+    realTime: flags.realTime === true, ignore: flags.ignore,
   }, {
-    budgetMs, settleMs, plan, out, repeat: flags.repeat, ignore: flags.ignore, failFast: flags.failFast === true,
+    budgetMs, settleMs, plan, out, repeat: flags.repeat, failFast: flags.failFast === true,
     onProgress(done, of, doing) {
       const line = `${elapsed()}: ${of === 0 ? '' : `fault ${done + 1} of ${of}: `}${doing}`;
       progress.show(of === 0 ? line : `${bar(done, of)} ${line}`, line);

@@ -54,13 +54,11 @@ function readBytes(file: string): Uint8Array {
   }
 }
 
-const required = 'this field is required';
-
 function explain(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'unrecognized_keys') {
     return `unknown field; expected one of ${Object.keys((issue.inst as z.ZodObject).shape).join(', ')}`;
   }
-  if (issue.input === undefined) return required;
+  if (issue.input === undefined) return 'this field is required';
   if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof issue.input !== 'object') {
     return `expected text, but this reads as the ${typeof issue.input} ${String(issue.input)}; put it in quotes`;
   }
@@ -81,7 +79,9 @@ function causesOf(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] | undefi
   if (issue.code !== 'invalid_union') return undefined;
   const near = issue.errors.filter((issues) =>
     !issues.some(({ code, path }) => path.length === 0 && (code === 'invalid_type' || code === 'invalid_value')));
-  // Among several mappings, the one that lacks no field is the one that was meant.
-  const complete = near.filter((issues) => !issues.some(({ message }) => message === required));
-  return [near, complete].find(({ length }) => length === 1)?.[0];
+  // Among several mappings, the one that knows most of the fields is the one that was meant.
+  const unknown = near.map((issues) =>
+    issues.flatMap((each) => each.code === 'unrecognized_keys' && each.path.length === 0 ? each.keys : []).length);
+  const nearest = near.filter((_, i) => unknown[i] === Math.min(...unknown));
+  return nearest.length === 1 ? nearest[0] : undefined;
 }

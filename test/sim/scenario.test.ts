@@ -125,6 +125,8 @@ for (const [lines, expected, manifest = ''] of [
   ['expect: [{minReady: 1}]', 's.yaml:3: expect[0]: "minReady" needs "app"'],
   ['expect: [{app: wbe, minReady: 1}]', 's.yaml:3: expect[0].app: there is no application "wbe"'],
   ['manifests: [gone.yaml]', 's.yaml:3: manifests[0]: cannot read'],
+  ['controllers: [{program: ls}]', 's.yaml:3: controllers[0].program: expected array'],
+  ['controllers: [{modul: a.ts}]', 's.yaml:3: controllers[0]: give "module" or "program"'],
   ['controllers: [{module: gone.ts}]', 's.yaml:3: controllers[0].module: cannot load'],
   ['manifests: [m.yaml]', 'm.yaml:6: spec.replicas: ', withField('replicas: 1', 'replicas: -1')],
   ['manifests: [m.yaml]', 'm.yaml:6: spec.replica: ', withField('replicas', 'replica')],

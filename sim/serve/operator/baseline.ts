@@ -3,6 +3,7 @@
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { everything, get } from '../../../cluster/state/query.ts';
+import { matchesRule } from './ignore.ts';
 import { project } from './projection.ts';
 import type { Tree } from './projection.ts';
 import { nameOf } from './records.ts';
@@ -39,7 +40,6 @@ export interface Baseline {
 
 export interface BaselineOptions {
   readonly nodes: ReadonlySet<string>;
-  /** `KIND`, `KIND/NAME`, either followed by `:FIELD.PATH`. */
   readonly ignore: readonly string[];
 }
 
@@ -50,14 +50,7 @@ export function createBaseline(runs: readonly Run[], { nodes, ignore }: Baseline
   const samples = (runs[0]?.checkpoints ?? []).map((_, stage) => runs.flatMap((run) => run.checkpoints[stage] ?? []));
   const isStable = (key: ObjectKey): boolean => runs.every((run) => run.keys.has(key));
   const idOf = (key: ObjectKey): string => isStable(key) ? key : `${key.slice(0, key.lastIndexOf('/'))}/*`;
-
-  function isIgnored({ kind, metadata }: KubeObject, field = ''): boolean {
-    return ignore.some((rule) => {
-      const [subject = '', path] = rule.split(/:(.*)/), [wantedKind = '', name = metadata.name] = subject.split('/');
-      const isWithin = path === undefined || (field.startsWith(path) && /^($|[.[])/.test(field.slice(path.length)));
-      return wantedKind.toLowerCase() === kind.toLowerCase() && name === metadata.name && isWithin;
-    });
-  }
+  const isIgnored = (object: KubeObject, field?: string): boolean => matchesRule(ignore, object, field);
 
   /** The compared objects of a checkpoint, by id. */
   function viewOf({ state, written }: Checkpoint, compared: ReadonlySet<ObjectKey>): Map<string, View> {

@@ -1,6 +1,5 @@
 // Records who changed what during a run.
 
-import { isDeepStrictEqual } from 'node:util';
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
@@ -12,6 +11,7 @@ import type { Client } from '../../../sdk/client.ts';
 import type { Cluster } from '../../runner/cluster.ts';
 import { createTransport } from '../../runner/transport.ts';
 import { operatorLimits } from '../limits.ts';
+import { matchesRule } from './ignore.ts';
 import { isBookkeeping, isLock, project } from './projection.ts';
 import type { Checkpoint, Run, Write } from './records.ts';
 import { mismatches, pathText, shapeOf } from './shape.ts';
@@ -30,8 +30,8 @@ export interface Journal {
   checkpoint(): Checkpoint;
 }
 
-/** Calls `onProgress` when an object changes in more than its times and versions. */
-export function createJournal(cluster: Cluster, run: Run, onProgress: () => void): Journal {
+/** Calls `onProgress` when an object changes in more than its times, its versions and what `ignore` covers. */
+export function createJournal(cluster: Cluster, run: Run, ignore: readonly string[], onProgress: () => void): Journal {
   const context = { nodes: new Set<string>(), nameOfUid: () => undefined };
   const written = new Set<ObjectKey>(), deletions = new Map<ObjectKey, number>(), locks = new Map<ObjectKey, KubeObject>();
   /** The operator's writes since anyone else made progress, by object; creations count by resource. */
@@ -39,23 +39,25 @@ export function createJournal(cluster: Cluster, run: Run, onProgress: () => void
   const writtenInStage = new Set<ObjectKey>();
   let stage = 0, streak = { count: 0, since: 0 };
 
+  const changedFields = ({ previous, object }: Change): string[] => previous === null ? []
+    : [...mismatches(shapeOf([project(previous, context)]), project(object, context))].map(({ path }) => pathText(path));
+
   for (const { key } of everything(cluster.state())) run.keys.add(key);
   cluster.events.on('commit', (changes) => {
     for (const change of changes.filter(({ object }) => !isBookkeeping(object))) {
-      const { type, key, object, previous } = change;
+      const { type, key, object } = change;
       run.keys.add(key);
       if (beginsDeletion(change)) deletions.set(key, (deletions.get(key) ?? 0) + 1);
-      if (type === 'MODIFIED' && previous && isDeepStrictEqual(project(previous, context), project(object, context))) continue;
+      if (type === 'MODIFIED' && changedFields(change).every((field) => matchesRule(ignore, object, field))) continue;
       if (!writtenInStage.has(key) && type === 'MODIFIED') streaks.clear();
       onProgress();
     }
   });
 
   function record(change: Change, isStatus: boolean, into: Write[]): Write {
-    const { type, key, object, previous } = change;
+    const { type, key, object } = change;
     const verb = type === 'ADDED' ? 'create' : beginsDeletion(change) ? 'delete' : 'update';
-    const changed = verb !== 'update' || previous === null ? []
-      : [...mismatches(shapeOf([project(previous, context)]), project(object, context))].map(({ path }) => pathText(path));
+    const changed = verb === 'update' ? changedFields(change) : [];
     // Removing the last finalizer deletes the object as it was.
     const fields = type === 'DELETED' && verb === 'update' ? ['metadata.finalizers']
       : changed.filter((field) => !field.endsWith('observedGeneration'));

@@ -16,7 +16,6 @@ export interface SearchOptions {
   readonly settleMs: number;
   readonly repeat: number;
   readonly failFast: boolean;
-  readonly ignore: readonly string[];
   /** Try only this. */
   readonly plan: OperatorFault | null;
   /** The folder for logs. */
@@ -154,7 +153,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
   attempts.push({ fault: null, title, outcome: 'passed', ms: performance.now() - startedAt });
   if (isCleanOnly) return { attempts, findings, notes };
 
-  baseline = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: options.ignore });
+  baseline = createBaseline(clean, { nodes: new Set(scenario.nodes.map(({ name }) => name)), ignore: bench.ignore });
   const plans = options.plan === null ? derivePlans(baseline) : [options.plan];
   for (const [i, fault] of plans.entries()) {
     const began = performance.now(), described = describeFault(fault, stages, baseline);

@@ -28,6 +28,7 @@ export interface SessionOptions {
   readonly baseline: Baseline | null;
   readonly fault: OperatorFault | null;
   readonly realTime: boolean;
+  readonly ignore: readonly string[];
 }
 
 export interface Session {
@@ -67,7 +68,7 @@ export function createSession(cluster: Cluster, pace: Pace, options: SessionOpti
   let place: Place = { stage: 0, title: '' }, symptom: Symptom | null = null;
   let isConnected = false, hasCrashed = false, exitCount = 0, matchingWrites = 0, pauseMs = 0;
 
-  const journal = createJournal(cluster, run, () => {
+  const journal = createJournal(cluster, run, options.ignore, () => {
     pauseMs = silence.ms();
     silence.reset();
   });

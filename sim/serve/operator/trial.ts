@@ -33,6 +33,7 @@ export interface Bench {
   readonly credentials: Credentials;
   readonly kubeconfig: string;
   readonly realTime: boolean;
+  readonly ignore: readonly string[];
 }
 
 export interface Trial {
@@ -56,7 +57,7 @@ export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
   const onUnscriptedExec = (command: string): void => void run.unscriptedExecs.add(command);
   await withLiveCluster({ ...scenario, seed: trial.seed }, { credentials, onUnscriptedExec }, async (cluster, pace) => {
     pace.start(1, operatorLimits.tickMsMax);
-    const session = createSession(cluster, pace, { ...trial, run, operator, realTime: bench.realTime });
+    const session = createSession(cluster, pace, { ...trial, run, operator, realTime: bench.realTime, ignore: bench.ignore });
     const gateway = await openGateway(cluster, pace, { credentials, intercept: session.tap.intercept });
     try {
       saveKubeconfig(kubeconfig, credentials, gateway.url);
