@@ -12,9 +12,9 @@ export const volumeMutants: readonly Mutant[] = [
     edits: [{ file: `${leader}/epochs.ts`, find: ': { ...copy, inSync: false });', replace: ': copy);' }],
   },
   {
-    name: 'resync-ignores-target', area: 'controllers', oracle: 'copies-are-equal', draw,
-    what: 'a resync leaves the writes that only its target received',
-    edits: [{ file: `${agent}/primary-tasks.ts`, find: "return { kind: 'both',", replace: "return { kind: 'ours'," }],
+    name: 'survivors-not-resynced', area: 'controllers', oracle: 'copies-are-equal', draw,
+    what: 'a new epoch leaves the writes that reached only some of the in-sync copies',
+    edits: [{ file: `${leader}/epochs.ts`, find: '(copy.inSync && record.identical)', replace: 'copy.inSync' }],
   },
   {
     name: 'learner-joins-unsynced', area: 'controllers', oracle: 'copies-are-equal', draw,
