@@ -196,6 +196,7 @@ test('scores are integers from 0 to 100', () => {
     ['NodeAffinity'],
     ['InterPodAffinity'],
     ['PodTopologySpread'],
+    ['ReplicaLocality', 0, 0],
   ]);
 });
 
