@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { list } from '../../cluster/state/query.ts';
+import { allTasks } from '../../cluster/state/volume-tasks.ts';
 import { claims, claimSpec, cluster, database, workload } from './replicated.ts';
 import { accepted, deploymentsPath, isReady } from './world.ts';
 
@@ -98,6 +99,22 @@ test('drain and leave keep the last good copy, and status names a degraded volum
   scene.until('another copy', () => scene.inSync().includes(others[0]), 60_000);
   scene.healthy();
   accepted(leave(), 202);
+});
+
+// A simulated node has no file tools, so the move stays in its copy.
+test('a move holds the pod back, and gives it its old volume again when it is cancelled', () => {
+  const scene = database({ className: 'local', starts: false }), path = '/shoal/v1/volumes';
+  const isUp = () => scene.pods().some((pod) => pod.metadata.name === 'db-0' && isReady(pod));
+  const volumes = () => scene.call(1, 'GET', path).object.volumes.map(({ claim, type }) => `${claim} ${type}`);
+  scene.until('the pod', isUp, 30_000);
+  const { object: { metadata: { name } } } = scene.call(1, 'POST', `${path}/tasks`, { action: 'move', claim: 'default/data-db-0' });
+  scene.until('the copy', () => allTasks(scene.state())[0].phase === 'running', 30_000);
+  scene.pass(5_000);
+  assert.not.ok(isUp());
+  accepted(scene.call(1, 'DELETE', `${path}/tasks/${name}`), 200);
+  scene.until('the pod', isUp, 40_000);
+  scene.until('the new volume to go', () => list(scene.state(), 'core/persistentvolumes').length === 1, 40_000);
+  assert.equal(volumes(), ['default/data-db-0 local']);
 });
 
 test.run();
