@@ -68,6 +68,7 @@ export function createOwnershipOracle(
       return endOf(job) !== null && job.spec.ttlSecondsAfterFinished !== undefined ? 'its time is up' : null;
     }
     if (before.metadata.labels?.['kube-aggregator.kubernetes.io/automanaged'] !== undefined) return 'the leader registered it';
+    if (before.metadata.labels?.['shoal.dev/volume-task'] !== undefined) return 'the leader made it for a volume task';
     if (resource === storage.volumes) {
       const { spec, status } = before as PersistentVolume;
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
