@@ -411,7 +411,7 @@ test('a worker that dies, never ends, or hears of a throw says so', async () => 
   const listening = (what: string): string => `process.on('message', () => { ${what} });`;
   assert.is(await lost(written('dies.mjs', listening('process.exit(3)')), 60_000),
     'died: its process ended with code 3');
-  assert.is(await lost(written('spins.mjs', listening('for (;;);')), 1_000), 'stuck: no end after 1 s');
+  assert.is(await lost(written('spins.mjs', listening('for (;;);')), 1_000), 'stuck: it had not finished after 1 s');
   assert.is(await lost(written('throws.mjs', listening('process.send({ error: "no heap" })')), 60_000),
     'threw: no heap');
 });
