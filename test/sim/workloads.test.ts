@@ -241,7 +241,7 @@ test('each port of a Service leads to its own program', () => {
     backends: [{ ip: '1', port: target }],
   }));
   assert.is(misrouted(service, [one], routes(9100)), null);
-  assert.is(misrouted(service, [one], routes(8080)), 'port 90 to 1:8080, not to 1:9100');
+  assert.is(misrouted(service, [one], routes(8080)), 'port 90 goes to 1:8080; expected 1:9100');
 });
 
 // ── what users see ───────────────────────────────────────────────────────────────────────────────────────
