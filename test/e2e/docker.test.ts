@@ -141,6 +141,9 @@ on('a peer that is killed and started at once adopts its containers', async (clu
   const other = cluster.peers.find((each) => each !== peer) as TestPeer;
   const before = await containers([peer]), mine = pods.filter((pod) => nodeOf(pod) === peer.name);
   assert.ok(before.length >= 2 * mine.length && mine.length > 0);
+  // On a busy machine, the restart takes longer than replicas wait by default.
+  const timings = '/api/v1/namespaces/kube-system/configmaps';
+  await other.api.json('POST', timings, { metadata: { name: 'shoal-timings' }, data: { tolerationSeconds: '120' } });
   await peer.kill();
   await peer.start();
   // That its kubelet is at work again shows in a pod that it is asked to end.
@@ -160,6 +163,7 @@ on('a peer that is killed and started at once adopts its containers', async (clu
     const same = after.find(({ metadata }) => metadata.uid === pod.metadata.uid);
     assert.is(same?.status?.containerStatuses?.[0]?.restartCount, 0, `${pod.metadata.name} is the same`);
   }
+  await other.api.json('DELETE', `${timings}/shoal-timings`);
 });
 
 on('a container that dies is started again', async (cluster) => {

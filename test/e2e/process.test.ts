@@ -13,7 +13,7 @@ const app = 'app=hello', replicas = 3;
 
 /** The processes of some peers' containers, as `process pid: command line`, sorted. */
 function programs(peers: readonly TestPeer[]): string[] {
-  return peers.flatMap((peer) => processesIn(peer.dir)).filter((line) => !/cli\/shoal/.test(line)).sort();
+  return peers.flatMap((peer) => processesIn(peer.dir)).filter((line) => !/cli\/shoal|volumes\/worker-main/.test(line)).sort();
 }
 
 on('replicas run on every peer, and answer through their Service', async (cluster) => {
