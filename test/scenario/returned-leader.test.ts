@@ -38,8 +38,8 @@ test('a peer catches up under a leader that had left when it last looked', () =>
   for (let n = 0; n < 20 && scene.leader()?.number !== returned; n += 1) {
     const { number } = present(scene.leader(), 'somebody leads');
     world.crash(number);
-    // Followers take turns in a fixed order at first. Their later attempts come at random.
-    scene.strike({ kind: 'partition', a: [returned], b: [1, 2, 3, 4], direction: 'both', forMs: 1_200 });
+    // Followers take turns in a fixed order at first, which may favour it. Their later attempts come at random.
+    if (n % 2 === 1) scene.strike({ kind: 'partition', a: [returned], b: [1, 2, 3, 4], direction: 'both', forMs: 800 + 100 * n });
     scene.until('another leader', () => scene.leader() !== null, 20_000);
     world.start(number);
     scene.pass(10_000);
