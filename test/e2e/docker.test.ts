@@ -236,7 +236,10 @@ on('images are pulled by policy from a registry', async (cluster) => {
     await run('present', page, 'IfNotPresent');
     await becomes('present', /^running$/);
     await run('again', page, 'Always');
-    await becomes('again', /^(ErrImagePull|ImagePullBackOff): .*connection refused/);
+    // While the registry is down, an image that a node has pulled stands in for it.
+    await becomes('again', /^running$/);
+    await run('other', `${registry.address}/e2e/page:3`, 'Always');
+    await becomes('other', /^(ErrImagePull|ImagePullBackOff): .*connection refused/);
     await run('never', `${registry.address}/e2e/none:1`, 'Never');
     await becomes('never', /^ErrImageNeverPull: /);
   } finally {
