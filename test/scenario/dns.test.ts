@@ -33,7 +33,7 @@ test('an isolated peer answers with the endpoints that it can still reach', () =
   const judge = (code, records) => wrongDnsAnswer(machine.life.peer.state(), machine.name, 'web', { code, records });
   assert.is(judge('NOERROR', [{ data: local }]), null);
   assert.match(judge('NOERROR', [{ data: '192.0.2.1' }]), 'nor a ready endpoint');
-  assert.is(judge('NXDOMAIN', []), 'NXDOMAIN instead of NOERROR');
+  assert.is(judge('NXDOMAIN', []), 'NXDOMAIN; expected NOERROR');
 });
 
 test.run();
