@@ -1,12 +1,12 @@
 // The gRPC connection to containerd.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import grpc from '@grpc/grpc-js';
 import { limits } from '../../../cluster/limits.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { eventEnvelope, imageService, runtimeService, subscription } from './messages.ts';
-import { decode, encode } from './schema.ts';
-import type { Decoded, Encodable } from './schema.ts';
+import { connectGrpc } from '../../host/grpc/client.ts';
+import { GrpcError, hasCode } from '../../host/grpc/service.ts';
+import type { Decoded, Encodable } from '../../host/grpc/schema.ts';
 
 const defaultSocket = process.env['CONTAINERD_ADDRESS'] || '/run/containerd/containerd.sock';
 /** The containerd namespace that holds everything created through CRI. */
@@ -37,64 +37,25 @@ export interface CriClient {
   close(): void;
 }
 
-type Code = keyof typeof grpc.status;
+export { GrpcError as CriError, hasCode };
 
-export class CriError extends Error {
-  readonly code: Code;
-
-  constructor(code: Code, message: string) {
-    super(message);
-    this.code = code;
-  }
-}
-
-export const hasCode = (error: unknown, code: Code): boolean => error instanceof CriError && error.code === code;
+const runtime = { name: 'runtime.v1.RuntimeService', methods }, images = { name: 'runtime.v1.ImageService', methods };
+const events = { name: 'containerd.services.events.v1.Events', methods: { Subscribe: [subscription, eventEnvelope, 'stream'] } } as const;
 
 export function connectCri(socket: string = defaultSocket): CriClient {
-  const client = new grpc.Client(`unix://${socket}`, grpc.credentials.createInsecure(), {
-    'grpc.enable_http_proxy': 0,
-    'grpc.enable_channelz': 0,
-    'grpc.enable_retries': 0,
-    'grpc.use_local_subchannel_pool': 1,
-    'grpc.max_receive_message_length': containerdLimits.replyBytesMax,
-    'grpc.max_reconnect_backoff_ms': containerdLimits.reconnectMs,
-  });
-  const active = new Set<grpc.ClientUnaryCall>();
-  const track = (call: grpc.ClientUnaryCall): void => void active.add(call.on('status', () => active.delete(call)));
-
+  const client = connectGrpc(socket, { messageBytesMax: containerdLimits.replyBytesMax, reconnectMs: containerdLimits.reconnectMs });
   return {
     socket,
-    call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs, signal = undefined) => new Promise((resolve, reject) => {
-      type Method = Methods[typeof method];
-      signal?.throwIfAborted();
-      const call = client.makeUnaryRequest(
-        `/runtime.v1.${method in imageService ? 'Image' : 'Runtime'}Service/${method}`,
-        (value) => encode<Method[0]>(methods[method][0], value),
-        (bytes) => decode<Method[1]>(methods[method][1], bytes),
-        request, { deadline: Date.now() + timeoutMs },
-        (error, reply) => {
-          if (error) reject(new CriError(grpc.status[error.code] as Code, error.details));
-          else resolve(reply as Decoded<Method[1]>);
-        },
-      );
-      track(call);
-      signal?.addEventListener('abort', () => call.cancel());
-    }),
-    subscribe: (topics, onEvent) => new Promise((resolve) => {
+    call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs, signal = undefined) =>
+      client.call(method in imageService ? images : runtime, method, request, timeoutMs, signal),
+    async subscribe(topics, onEvent) {
       const filters = topics.map((topic) => `namespace=="${criNamespace}",topic=="${topic}"`);
-      const stream = client.makeServerStreamRequest('/containerd.services.events.v1.Events/Subscribe',
-        (value) => encode(subscription, value), (bytes) => decode(eventEnvelope, bytes), { filters });
-      track(stream);
-      stream.on('data', ({ topic, event }: Decoded<typeof eventEnvelope>) => {
+      const error = await client.stream(events, 'Subscribe', { filters }, ({ topic, event }) => {
         if (event?.body) onEvent({ topic, ...event.body });
       });
-      stream.on('error', (error: grpc.ServiceError) => resolve(error.details));
-      stream.on('end', () => resolve('its event stream ended'));
-    }),
-    close() {
-      for (const call of active) call.cancel();
-      client.close();
+      return error?.message ?? 'its event stream ended';
     },
+    close: client.close,
   };
 }
 

@@ -1,6 +1,6 @@
 // The calls and fields of CRI v1 that Shoal uses, and containerd's own events. Only the numbers are on the wire.
 
-import type { Decoded, Encodable } from './schema.ts';
+import type { Decoded, Encodable } from '../../host/grpc/schema.ts';
 
 export const namespaceMode = { pod: 0, container: 1, node: 2, target: 3 } as const;
 export const profileType = { runtimeDefault: 0, unconfined: 1, localhost: 2 } as const;
