@@ -3,14 +3,10 @@
 //
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
 
-import { readFileSync } from 'node:fs';
-import { release } from 'node:os';
 import { join } from 'node:path';
-import { versionInfo } from '../../cluster/api/model/version.ts';
-import { nodeName } from '../../cluster/ids.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
-import type { ContainersPort, DiskRecovery, PeerEvent, Ports } from '../../cluster/ports.ts';
+import type { DiskRecovery, Ports } from '../../cluster/ports.ts';
 import { createPeer, toldReason } from '../../actors/peer.ts';
 import type { Lifecycle, Peer } from '../../actors/peer.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
@@ -23,46 +19,25 @@ import { advertised } from '../host/interfaces.ts';
 import { atLevel } from '../host/logging.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
-import { initialNetworkConfig, listensEverywhere, openTraffic, storedPodRange } from './network-settings.ts';
+import { initialNetworkConfig, storedPodRange } from './network-settings.ts';
 import { countBuffersWithHeap, releaseStartupMemory } from '../host/node-flags.ts';
-import { processFigures } from '../host/process-figures.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
 import { createClients } from '../api/http/server.ts';
-import { createClock } from '../host/clock.ts';
-import { openContainers } from '../engines/containers.ts';
-import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilter.ts';
-import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import { openDisk } from '../replication/disk.ts';
-import { createDns, loopbackDnsAddress } from '../network/dns.ts';
-import { createFloatingIps } from '../network/floating-ip.ts';
-import { createPaths } from '../network/paths.ts';
 import { createNetwork } from '../replication/libp2p.ts';
 import { loadIdentity } from '../replication/libp2p/identity.ts';
 import { eraseFile, refuseForeignFiles, writeOwnFile } from '../host/ownership.ts';
-import { withRoomAsync } from '../host/room.ts';
-import { machineIds } from '../host/machine.ts';
-import { nodeCapacity } from './node-resources.ts';
 import { protectFromOomKiller } from '../host/oom-score.ts';
-import { createPressure } from '../host/pressure.ts';
-import { createProbes } from '../engines/probes.ts';
-import { createFlowStreams } from '../engines/probes/flow-streams.ts';
-import { createRandomPort } from '../host/random.ts';
 import { createOutbound } from '../api/outbound.ts';
-import { createReplicatedStorage } from '../storage/replicated.ts';
-import { frontRecord } from '../storage/replicated/paths.ts';
-import { createVolumes } from '../storage/volumes.ts';
-import { containerProcesses, createWatchdog } from '../engines/watchdog.ts';
 import { createImageStore } from './image-store.ts';
-import { logLineOf } from './log-lines.ts';
+import { createInbox } from './inbox.ts';
+import { openNodeHost } from './node-host.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
 import type { Membership, Settings } from './settings.ts';
 import { thisRelease } from '../../cluster/release.ts';
-import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import type { Family } from '../../cluster/metrics.ts';
-import { kubeletSettings } from './kubelet-settings.ts';
-import { createVolumeTasks } from '../storage/tasks.ts';
 
 export interface RunningPeer {
   readonly peer: Peer;
@@ -98,55 +73,16 @@ export async function startPeer(dir: string, given: Settings,
     duplicateOf: (original) => peer.stop(`${dir} is a copy of ${given.name}, which is running at ${original}; to add `
       + `this machine as a new member, run \`shoal reset --dir ${dir}\`, then \`shoal join\` with a name of its own`),
   });
-  const flows = createFlowStreams((): ContainersPort => containers);
-  const traffic = await openTraffic(given, network.peerId, warn);
   const imageStore = createImageStore({
     dir, settings: given, peerId: network.peerId, state: () => peer.state(), deliver: events.deliver, warn,
   });
-  const containers = await withRoomAsync(dir, () => openContainers({
-    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore,
-    choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: network.peerId,
-    hostIP: given.hostIP, deliver: flows.intercept(events.deliver), log,
-  }));
-  const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver: events.deliver });
-  const { files } = containers;
-  if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
-  const settings = { ...given, engine: containers.engine };
-  if (settings.engine !== given.engine) writeSettings(dir, settings);
-  if (settings.engine !== null) passBridgeThroughNetfilter(warn);
-  const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
-  const clients = createClients(events.deliver, undefined, issuer, imageStore.serve);
-  const clock = createClock(events.deliver), outbound = createOutbound(events.deliver);
-  const dns = createDns({ deliver: events.deliver, log });
-  if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(network.peerId));
-  traffic.onGateway(dns.setAddress);
-  const pressure = createPressure({
-    dir, storage: containers.storage, thresholds: settings.evictionHard, deliver: events.deliver,
-  });
-  const watchdog = createWatchdog({
-    runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: network.peerId, nowMs: clock.nowMs,
-    deliver: events.deliver, frontRecord: (volume) => frontRecord(dir, volume),
-  });
-  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, deliver: events.deliver });
-  const paths = createPaths({
-    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
-    deliver: events.deliver, warn,
-  });
-  const floatingIp = createFloatingIps({
-    hostIP: settings.hostIP, isLimited: traffic.isLimited, listensEverywhere: listensEverywhere(settings), deliver: events.deliver,
-  });
-  const ports: Ports = {
-    podNetwork: traffic, floatingIp,
-    dns, imageStore, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
-    clock, random: createRandomPort(), network, disk: disk.port, containers, traffic, clients, outbound,
-    volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver: events.deliver }),
-    volumes: createVolumes({ dir, engine: containers.files, deliver: events.deliver, log: warn }),
-    trace: { event: traceTo(log, settings.logLevel === 'debug') }, ...audit === null ? {} : { audit: audit.log },
-  };
+  const host = await openNodeHost({ dir, given, peerId: network.peerId, imageStore, deliver: events.deliver, log }), { settings } = host;
+  const clients = createClients(events.deliver, undefined, issuer, imageStore.serve), outbound = createOutbound(events.deliver);
+  const ports: Ports = { ...host.ports, imageStore, network, disk: disk.port, clients, outbound, ...audit === null ? {} : { audit: audit.log } };
   writeOwnFile(dir, 'pid', `${process.pid}\n`, { mode: 0o644 });
 
   const { authority } = origin;
-  const config = { ...peerConfig(dir, settings, containers, authority), audit: audit?.policy ?? null, hostProblem };
+  const config = { ...host.config, ...memberConfig(dir, settings, authority), audit: audit?.policy ?? null, hostProblem };
   const recovery = origin.founds ? founded(disk.recovery, network, settings) : disk.recovery;
 
   const ended = Promise.withResolvers<string>();
@@ -173,12 +109,12 @@ export async function startPeer(dir: string, given: Settings,
     }
   };
   releaseStartupMemory();
-  const peer: Peer = createPeer(ports, { ...config, kubelet, metrics, schedulingPolicy }, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }
   const api = createApi({
-    dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority), kubeletPort: kubelet.port,
+    dir, settings, peer, clients, log, trust: authority && readTrust(dir, authority), kubeletPort: config.kubelet?.port,
   });
   events.open((event) => {
     peer.deliver(event);
@@ -193,55 +129,12 @@ export async function startPeer(dir: string, given: Settings,
       peer.retire();
       await ended.promise;
       events.shut();
-      await floatingIp.close();
-      await api.close();
       imageStore.close();
-      probes.close();
-      paths?.close();
-      watchdog.close();
-      replicatedStorage.close();
-      await Promise.all([clients.close(), network.close(), traffic.close(), containers.close()]);
-      clock.close();
+      await Promise.all([host.close(), api.close().then(() => Promise.all([clients.close(), network.close()]))]);
       outbound.close();
       await Promise.all([disk.close(), audit?.log.close()]);
       eraseFile(dir, 'pid');
     },
-  };
-}
-
-interface Inbox {
-  deliver(event: PeerEvent): void;
-  open(to: (event: PeerEvent) => void): void;
-  shut(): void;
-}
-
-/** Holds events back until the peer exists, then hands them over one at a time. */
-function createInbox(): Inbox {
-  const waiting: PeerEvent[] = [];
-  let target: ((event: PeerEvent) => void) | null = null, shut = false, busy = false;
-  const deliver = (event: PeerEvent): void => {
-    if (shut) return;
-    waiting.push(event);
-    if (target !== null && !busy) work(target);
-  };
-  const work = (to: (event: PeerEvent) => void): void => {
-    busy = true;
-    try {
-      for (let next = waiting.shift(); next !== undefined && !shut; next = waiting.shift()) to(next);
-    } catch (error) {
-      // A broken invariant ends the process, whatever the library does with it that called us.
-      shut = true;
-      setImmediate(() => { throw error; });
-    }
-    busy = false;
-  };
-  return {
-    deliver,
-    open(to) {
-      target = to;
-      work(to);
-    },
-    shut() { shut = true; },
   };
 }
 
@@ -284,62 +177,13 @@ function founded(recovery: DiskRecovery, network: { self: unknown; addresses(): 
   return { ...recovery, log: bootstrapRecovery(member, [], thisRelease.maxLevel) };
 }
 
-function peerConfig(dir: string, settings: Settings,
-  containers: ContainersPort & { readonly version: string }, authority: KeyPair | null): PeerConfig {
-  const os = process.platform === 'win32' ? 'windows' : process.platform;
-  const arch = process.arch === 'x64' ? 'amd64' : process.arch;
+function memberConfig(dir: string, settings: Settings, authority: KeyPair | null): Partial<PeerConfig> {
   const descriptions = installedDescriptions();
   return {
     ...descriptions === null ? {} : { descriptions }, loop: createLoopWatch(),
-    process: processFigures,
-    name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,
-    version: versionInfo.gitVersion, release: thisRelease,
-    capacity: nodeCapacity(dir, settings),
-    labels: {
-      ...settings.nodeLabels,
-      'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
-    },
-    nodeInfo: {
-      kubeletVersion: versionInfo.gitVersion, ...releaseInfo(versionInfo.gitVersion, thisRelease),
-      operatingSystem: os, architecture: arch,
-      osImage: osImage(), kernelVersion: release(), ...machineIds(),
-      containerRuntimeVersion: containers.version,
-    },
-    electionTimeoutMs: settings.electionTimeoutMs,
-    join: settings.join, peers: settings.peers ?? [], staleReads: settings.staleReads,
+    electionTimeoutMs: settings.electionTimeoutMs, staleReads: settings.staleReads,
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
-  };
-}
-
-function osImage(): string {
-  try {
-    return /^PRETTY_NAME="?([^"\n]+)/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? process.platform;
-  } catch {
-    return process.platform;
-  }
-}
-
-/**
- * With SHOAL_TRACE=area,area or SHOAL_TRACE=all, what the core reports goes to the log, one line each. Why a
- * peer can't join yet is always told, for somebody is waiting for it.
- */
-function traceTo(log: (line: string) => void, isDebug: boolean): Ports['trace']['event'] {
-  let told = '';
-  const wanted = new Set((process.env['SHOAL_TRACE'] ?? '').split(',').filter((area) => area !== ''));
-  if (isDebug && wanted.size === 0) wanted.add('all');
-  const trace = atLevel(log, isDebug ? 'debug' : 'info'), error = atLevel(log, 'error');
-  return (area, what, fields) => {
-    if (area === 'join' && what === 'again' && fields['reason'] !== told) {
-      told = String(fields['reason']);
-      atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
-    }
-    if (what === 'panicked') error(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
-    const line = logLineOf(area, what, fields);
-    if (line !== null) atLevel(log, line[0])(line[1]);
-    if (!wanted.has(area) && !wanted.has('all')) return;
-    trace(`${area} ${what} ${
-      Object.entries(fields).map(([key, value]) => `${key}=${String(value)}`).join(' ')}`);
   };
 }
 

@@ -1,0 +1,43 @@
+// What a node tells its actors about itself, whether it is a member or a worker.
+
+import { readFileSync } from 'node:fs';
+import { release } from 'node:os';
+import type { PeerConfig } from '../../actors/core/core.ts';
+import { versionInfo } from '../../cluster/api/model/version.ts';
+import { nodeName } from '../../cluster/ids.ts';
+import { releaseInfo } from '../../cluster/objects/node-release.ts';
+import { thisRelease } from '../../cluster/release.ts';
+import { machineIds } from '../host/machine.ts';
+import { processFigures } from '../host/process-figures.ts';
+import { nodeCapacity } from './node-resources.ts';
+import type { Settings } from './settings.ts';
+
+export function nodeConfig(dir: string, settings: Settings, runtimeVersion: string): PeerConfig {
+  const os = process.platform === 'win32' ? 'windows' : process.platform;
+  const arch = process.arch === 'x64' ? 'amd64' : process.arch;
+  return {
+    process: processFigures,
+    name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,
+    version: versionInfo.gitVersion, release: thisRelease,
+    capacity: nodeCapacity(dir, settings),
+    labels: {
+      ...settings.nodeLabels,
+      'kubernetes.io/hostname': settings.name, 'kubernetes.io/os': os, 'kubernetes.io/arch': arch,
+    },
+    nodeInfo: {
+      kubeletVersion: versionInfo.gitVersion, ...releaseInfo(versionInfo.gitVersion, thisRelease),
+      operatingSystem: os, architecture: arch,
+      osImage: osImage(), kernelVersion: release(), ...machineIds(),
+      containerRuntimeVersion: runtimeVersion,
+    },
+    join: settings.join, peers: settings.peers ?? [], founding: [],
+  };
+}
+
+function osImage(): string {
+  try {
+    return /^PRETTY_NAME="?([^"\n]+)/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? process.platform;
+  } catch {
+    return process.platform;
+  }
+}

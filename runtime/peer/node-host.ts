@@ -1,0 +1,105 @@
+// Opens and closes the ports that run pods on this machine. Members and workers have the same ones.
+
+import { join } from 'node:path';
+import type { PeerConfig } from '../../actors/core/core.ts';
+import type { ContainersPort, PeerEvent, Ports } from '../../cluster/ports.ts';
+import { openContainers } from '../engines/containers.ts';
+import { requireSharedFiles } from '../engines/docker/engine-files.ts';
+import type { ClusterImages } from '../engines/images/pod-images.ts';
+import { createProbes } from '../engines/probes.ts';
+import { createFlowStreams } from '../engines/probes/flow-streams.ts';
+import { containerProcesses, createWatchdog } from '../engines/watchdog.ts';
+import { createClock } from '../host/clock.ts';
+import { atLevel } from '../host/logging.ts';
+import { createPressure } from '../host/pressure.ts';
+import { createRandomPort } from '../host/random.ts';
+import { withRoomAsync } from '../host/room.ts';
+import { createDns, loopbackDnsAddress } from '../network/dns.ts';
+import { createFloatingIps } from '../network/floating-ip.ts';
+import { createPaths } from '../network/paths.ts';
+import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilter.ts';
+import { createReplicatedStorage } from '../storage/replicated.ts';
+import { frontRecord } from '../storage/replicated/paths.ts';
+import { createVolumeTasks } from '../storage/tasks.ts';
+import { createVolumes } from '../storage/volumes.ts';
+import { kubeletSettings } from './kubelet-settings.ts';
+import { listensEverywhere, openTraffic } from './network-settings.ts';
+import { nodeConfig } from './node-config.ts';
+import { writeSettings } from './settings.ts';
+import type { Settings } from './settings.ts';
+import { traceTo } from './trace.ts';
+
+export interface NodeHostOptions {
+  readonly dir: string;
+  readonly given: Settings;
+  readonly peerId: string;
+  readonly imageStore: ClusterImages;
+  deliver(event: PeerEvent): void;
+  log(line: string): void;
+}
+
+export interface NodeHost {
+  /** The given ones, with the engine that was found. */
+  readonly settings: Settings;
+  readonly config: PeerConfig;
+  readonly ports: Omit<Ports, 'network' | 'disk' | 'clients' | 'outbound'>;
+  close(): Promise<void>;
+}
+
+export async function openNodeHost({ dir, given, peerId, imageStore, deliver, log }: NodeHostOptions): Promise<NodeHost> {
+  const warn = atLevel(log, 'warn');
+  const flows = createFlowStreams((): ContainersPort => containers);
+  const traffic = await openTraffic(given, peerId, warn);
+  const containers = await withRoomAsync(dir, () => openContainers({
+    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore,
+    choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: peerId,
+    hostIP: given.hostIP, deliver: flows.intercept(deliver), log,
+  }));
+  const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver });
+  const { files } = containers;
+  if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
+  const settings = { ...given, engine: containers.engine };
+  if (settings.engine !== given.engine) writeSettings(dir, settings);
+  if (settings.engine !== null) passBridgeThroughNetfilter(warn);
+  const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
+  const clock = createClock(deliver);
+  const dns = createDns({ deliver, log });
+  if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(peerId));
+  traffic.onGateway(dns.setAddress);
+  const pressure = createPressure({
+    dir, storage: containers.storage, thresholds: settings.evictionHard, deliver,
+  });
+  const watchdog = createWatchdog({
+    runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: peerId, nowMs: clock.nowMs,
+    deliver, frontRecord: (volume) => frontRecord(dir, volume),
+  });
+  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, deliver });
+  const paths = createPaths({
+    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
+    deliver, warn,
+  });
+  const floatingIp = createFloatingIps({
+    hostIP: settings.hostIP, isLimited: traffic.isLimited, listensEverywhere: listensEverywhere(settings), deliver,
+  });
+  return {
+    settings,
+    config: { ...nodeConfig(dir, settings, containers.version), kubelet },
+    ports: {
+      podNetwork: traffic, floatingIp,
+      dns, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
+      clock, random: createRandomPort(), containers, traffic,
+      volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver }),
+      volumes: createVolumes({ dir, engine: containers.files, deliver, log: warn }),
+      trace: { event: traceTo(log, settings.logLevel === 'debug') },
+    },
+    async close() {
+      await floatingIp.close();
+      probes.close();
+      paths?.close();
+      watchdog.close();
+      replicatedStorage.close();
+      await Promise.all([traffic.close(), containers.close()]);
+      clock.close();
+    },
+  };
+}

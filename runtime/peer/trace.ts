@@ -1,0 +1,28 @@
+// Writes what the actors report to the peer's log.
+
+import type { Ports } from '../../cluster/ports.ts';
+import { atLevel } from '../host/logging.ts';
+import { logLineOf } from './log-lines.ts';
+
+/**
+ * With SHOAL_TRACE=area,area or SHOAL_TRACE=all, what the core reports goes to the log, one line each. Why a
+ * peer can't join yet is always told, for somebody is waiting for it.
+ */
+export function traceTo(log: (line: string) => void, isDebug: boolean): Ports['trace']['event'] {
+  let told = '';
+  const wanted = new Set((process.env['SHOAL_TRACE'] ?? '').split(',').filter((area) => area !== ''));
+  if (isDebug && wanted.size === 0) wanted.add('all');
+  const trace = atLevel(log, isDebug ? 'debug' : 'info'), error = atLevel(log, 'error');
+  return (area, what, fields) => {
+    if (area === 'join' && what === 'again' && fields['reason'] !== told) {
+      told = String(fields['reason']);
+      atLevel(log, 'warn')(`can't join yet: ${told}; trying again`);
+    }
+    if (what === 'panicked') error(`internal error, please report it: ${fields['request']}: ${fields['why']}`);
+    const line = logLineOf(area, what, fields);
+    if (line !== null) atLevel(log, line[0])(line[1]);
+    if (!wanted.has(area) && !wanted.has('all')) return;
+    trace(`${area} ${what} ${
+      Object.entries(fields).map(([key, value]) => `${key}=${String(value)}`).join(' ')}`);
+  };
+}
