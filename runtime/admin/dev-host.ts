@@ -4,13 +4,22 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RuntimeChoice } from '../engines/choice.ts';
 import { probeEngineReach } from '../engines/containers.ts';
-import { probeDocker } from '../engines/docker.ts';
+import { findEngine } from '../engines/docker/discovery.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { relayNotice } from '../network/traffic.ts';
 
-export async function resolveRuntime(choice: RuntimeChoice): Promise<Exclude<RuntimeChoice, 'auto'>> {
-  if (choice !== 'auto') return choice;
-  return await probeDocker() === null ? 'process' : 'docker';
+export interface DevRuntime {
+  readonly runtime: Exclude<RuntimeChoice, 'auto'>;
+  /** Why pods run as processes, if nobody asked for that. */
+  readonly notice?: string;
+}
+
+export async function resolveRuntime(choice: RuntimeChoice): Promise<DevRuntime> {
+  if (choice !== 'auto') return { runtime: choice };
+  const found = await findEngine([undefined]);
+  if ('version' in found) return { runtime: 'docker' };
+  if (found.isSlow === true) throw new Error(`${found.problem}; try again once \`docker info\` answers, or use --runtime process`);
+  return { runtime: 'process', notice: `Pods run as processes, without isolation, because Docker can't be used (${found.problem}).` };
 }
 
 /** What limits Services on this machine, or null if nothing does. */

@@ -17,14 +17,21 @@ const readyPollMs = 1_000;
 const leaveTimeoutMs = 120_000;
 const leavePollMs = 200;
 
-export async function startService(dir: string, name: string, report: (journal: string) => void): Promise<void> {
+/** `onJoined` runs once the peer has its cluster's state, which can be before its node is Ready. */
+export async function startService(
+  dir: string, name: string, report: (journal: string) => void, onJoined: () => Promise<void>,
+): Promise<void> {
   const startedMs = Date.now();
   await systemctl('enable', '--no-reload', serviceName);
   await systemctl('daemon-reload');
   await systemctl('restart', serviceName);
   const pid = await servicePid(), timeout = AbortSignal.timeout(readyTimeoutMs);
+  let hasJoined = false;
   while (pid !== 0 && existsSync(`/proc/${pid}`) && !timeout.aborted) {
-    if (await isReady(dir, name)) return;
+    const node = await ownNode(dir, name);
+    if (node !== null && !hasJoined) await onJoined();
+    hasJoined ||= node !== null;
+    if (conditionOf(node?.status?.conditions, 'Ready')?.status === 'True') return;
     await sleep(readyPollMs);
   }
   report(await journalSince(startedMs));
@@ -34,13 +41,13 @@ export async function startService(dir: string, name: string, report: (journal: 
   throw new Error('the peer exited; fix the cause above and run `shoal install` again');
 }
 
-async function isReady(dir: string, name: string): Promise<boolean> {
+async function ownNode(dir: string, name: string): Promise<Node | null> {
   try {
-    const { body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
+    const { status, body, warning } = await openLocalClient(dir).send('GET', `/api/v1/nodes/${name}`);
     // A warning means that the answer comes from stored state, without a quorum.
-    return warning === '' && conditionOf((JSON.parse(body) as Node).status?.conditions, 'Ready')?.status === 'True';
+    return status === 200 && warning === '' ? JSON.parse(body) as Node : null;
   } catch {
-    return false;
+    return null;
   }
 }
 

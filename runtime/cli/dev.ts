@@ -111,7 +111,8 @@ const wasMember = (home: string): boolean => (readSettings(home)?.membership ?? 
 
 async function run(session: Session): Promise<void> {
   const { dir, flags, peers, progress } = session;
-  const runtime = await resolveRuntime(flags.runtime);
+  const { runtime, notice: whyProcesses } = await resolveRuntime(flags.runtime);
+  if (whyProcesses !== undefined) progress.note(whyProcesses);
   const all = Array.from({ length: peers }, (_, at) => at + 1);
   const members = all.filter((n) => isMember(homeOf(session, n))), [first = 1] = members;
   if (members.length === 0 && all.some((n) => wasMember(homeOf(session, n)))) {

@@ -14,13 +14,11 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     .argument('[address]', `${memberHelp} (default: create a cluster)`, address)
     .addOption(new Option('--token <token>', 'a join token from `shoal token create`').env('SHOAL_TOKEN'))
     .option('--token-file <file>', 'read the token from this file; - is standard input')
-    .option('--skip-checks', 'install even if a check of `shoal doctor` fails');
-  // The service's configuration file stores arguments as they were typed, and commander keeps only parsed values.
-  const typed = new Map<Option, readonly string[]>();
-  for (const option of peerOptions) {
-    install.on(`option:${option.name()}`, (arg?: string) =>
-      typed.set(option, [...typed.get(option) ?? [], arg ?? 'true']));
-  }
+    .option('--skip-checks', 'install even if a check of `shoal doctor` fails')
+    .option('--open-firewall', 'open what Shoal needs in ufw or firewalld without asking')
+    .option('--no-open-firewall', 'leave the firewall as it is')
+    .option('--brief', 'end once the node is Ready, without advice on what to do next');
+  const typed = recordArguments(install, peerOptions);
   install.action(async (member: string | undefined) => {
     const config = (await import('./service-config.ts')).mergeServiceConfig(install, peerOptions, typed);
     await (await import('./install.ts')).install(member, install.opts(), config);
@@ -50,6 +48,15 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     command.option('-c, --config <file>', 'read flags from this YAML file; the command line wins')
       .hook('preAction', () => applyFile(command, command.getOptionValue('config'), peerOptions));
   }
+}
+
+/** Commander keeps only parsed values, and these are stored or passed on as they were typed. */
+function recordArguments(command: Command, options: readonly Option[]): ReadonlyMap<Option, readonly string[]> {
+  const typed = new Map<Option, readonly string[]>();
+  for (const option of options) {
+    command.on(`option:${option.name()}`, (arg?: string) => typed.set(option, [...typed.get(option) ?? [], arg ?? 'true']));
+  }
+  return typed;
 }
 
 async function applyFile(command: Command, path: string | undefined, options: readonly Option[]): Promise<void> {

@@ -8,12 +8,20 @@ import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { examineFloatingIps } from '../admin/doctor/floating-ips.ts';
+import { podRangeOf } from '../admin/doctor/pod-network.ts';
+import { chooseRuntime } from '../admin/choose-runtime.ts';
+import { planOpening } from '../admin/firewall/host-firewall.ts';
+import { neededPorts } from '../admin/firewall/needs.ts';
+import type { Opening } from '../admin/firewall/host-firewall.ts';
+import type { FirewallNeeds } from '../admin/firewall/needs.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { readTextFile, textOf } from '../host/text-file.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
+import { confirmed } from './ask.ts';
+import { withRuntime } from './service-config.ts';
 import { openLocalClient } from '../client/requests.ts';
 import { examine } from '../admin/doctor/examine.ts';
 import { awaitRedundancy } from './redundancy.ts';
@@ -30,6 +38,9 @@ export interface InstallFlags extends StartFlags {
   readonly token?: string;
   readonly tokenFile?: string;
   readonly skipChecks?: boolean;
+  readonly brief?: boolean;
+  /** Undefined: ask. */
+  readonly openFirewall?: boolean;
 }
 
 /** `config` is the new text of the service's configuration file. */
@@ -39,23 +50,31 @@ export async function install(member: string | undefined, given: InstallFlags, c
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);
-  const settings = await merged(flags, through), grace = shutdownGrace(settings);
+  const wanted = await merged(flags, through), grace = shutdownGrace(wanted);
+  const runtime = await settleRuntime(wanted, flags), settings = { ...wanted, runtime };
   refuseForeignFiles(dir, settings);
   const unit = unitText({
     command: [process.execPath, ...nodeFlags, ...process.argv.slice(1, 2)], dir,
     shutdownGraceMs: grace === null ? 0 : grace.ordinaryMs + grace.criticalMs,
   });
-  if (flags.skipChecks !== true) await preflight(dir, settings, through?.address);
+  const needs = { ports: neededPorts(settings), podRange: await podRangeOf(dir, settings, through !== null) };
+  const opening = await planOpening(needs);
+  const opens = opening !== null && await mayOpen(opening.summary, flags);
+  if (flags.skipChecks !== true) await preflight(dir, settings, through?.address, opens && opening.summary.length > 0);
 
+  const wasInstalled = existsSync(servicePaths.unit);
+  // From here on, `shoal uninstall` finds what there is to undo.
+  writeServiceFiles({ config: runtime === wanted.runtime ? config : withRuntime(config, runtime), environment, unit });
+  if (opens) await open(opening);
   if (through !== null) {
     // An earlier attempt may still be trying another address or token.
-    if (existsSync(servicePaths.unit)) await systemctl('stop', serviceName);
-    writeSettings(dir, await prepareJoin(through.address, { ...flags, token: through.token }));
+    if (wasInstalled) await systemctl('stop', serviceName);
+    writeSettings(dir, await prepareJoin(through.address, { ...flags, runtime, token: through.token }));
   } else if (readSettings(dir) === null) writeSettings(dir, settings);
-  writeServiceFiles({ config, environment, unit });
   console.log(`Wrote ${servicePaths.unit} and ${servicePaths.config}. Starting the peer.`);
-  await startService(dir, settings.name, console.error);
+  await startService(dir, settings.name, console.error, async () => opens ? followPodRange(dir, needs) : undefined);
   console.log(`${settings.name} is Ready, and starts at boot.`);
+  if (flags.brief === true) return;
   console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
 }
@@ -89,9 +108,36 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
   return { address, token: token.trim() };
 }
 
-async function preflight(dir: string, settings: Settings, member: string | undefined): Promise<void> {
+async function settleRuntime(settings: Settings, { skipChecks }: InstallFlags): Promise<Settings['runtime']> {
+  const found = await chooseRuntime(settings);
+  if ('runtime' in found) return found.runtime;
+  if (skipChecks === true) return settings.runtime;
+  throw new Error(`nothing was changed: ${found.problem}`);
+}
+
+async function mayOpen(summary: readonly string[], { openFirewall }: InstallFlags): Promise<boolean> {
+  if (openFirewall !== undefined || summary.length === 0) return openFirewall ?? true;
+  console.log(`Shoal needs these open in ${summary.join('; and in ')}.`);
+  if (await confirmed('Open them?')) return true;
+  console.log('Leaving the firewall as it is. To open them, run this again with --open-firewall.');
+  return false;
+}
+
+async function open(opening: Opening): Promise<void> {
+  await opening.apply();
+  for (const line of opening.summary) console.log(`Opened in ${line}.`);
+}
+
+/** A newcomer learns its cluster's pod range only by joining. */
+async function followPodRange(dir: string, assumed: FirewallNeeds): Promise<void> {
+  const settings = readSettings(dir), podRange = settings === null ? assumed.podRange : await podRangeOf(dir, settings, true);
+  const opening = podRange === assumed.podRange ? null : await planOpening({ ...assumed, podRange });
+  if (opening !== null) await open(opening);
+}
+
+async function preflight(dir: string, settings: Settings, member: string | undefined, opensFirewall: boolean): Promise<void> {
   const findings = [...await examine(dir, settings, member), ...await examineFloatingIps(dir, settings, member !== undefined)];
-  const problems = findings.filter(({ status }) => status !== 'ok');
+  const problems = findings.filter(({ check, status }) => status !== 'ok' && !(opensFirewall && check === 'firewall'));
   if (problems.length > 0) console.log(formatFindings(problems));
   if (hasFailures(problems)) throw new Error('nothing was changed; fix the failures above, or pass --skip-checks');
 }

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
-import { isNode } from 'yaml';
+import { isNode, parseDocument } from 'yaml';
 import { applyConfig, parseConfig, readConfig, takesList, withAbsolutePath } from './config-file.ts';
 import type { Config } from './config-file.ts';
 import { servicePaths } from '../admin/service-unit.ts';
@@ -34,5 +34,13 @@ export function withArguments(config: Config, given: Arguments): string {
     if (isNode(previous)) node.comment = previous.comment ?? null;
     document.set(option.name(), node);
   }
-  return document.toString({ lineWidth: 0, defaultKeyType: 'PLAIN', defaultStringType: 'QUOTE_DOUBLE' });
+  return document.toString(style);
 }
+
+export function withRuntime(text: string, runtime: string): string {
+  const document = parseDocument(text, { schema: 'failsafe' });
+  document.set('runtime', runtime);
+  return document.toString(style);
+}
+
+const style = { lineWidth: 0, defaultKeyType: 'PLAIN', defaultStringType: 'QUOTE_DOUBLE' } as const;

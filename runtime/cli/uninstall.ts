@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { readSettings } from '../peer/settings.ts';
 import { agreed } from './ask.ts';
+import { closeFirewall } from '../admin/firewall/host-firewall.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { removePeer } from '../admin/remove-peer.ts';
 import { removeServiceConfig, removeServiceUnit } from '../admin/service-files.ts';
@@ -25,7 +26,7 @@ export async function uninstall(flags: UninstallFlags): Promise<void> {
   if (dir === null) return console.log('The service is not installed. `shoal reset` removes a peer that you ran by hand.');
   if (flags.keepData === true) {
     await stopService();
-    console.log(`Kept the pods, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`);
+    console.log(`Kept the pods, their firewall rules, ${dir} and ${servicePaths.config}. \`shoal install\` brings the peer back.`);
   } else await removeData(dir, flags);
   removeServiceUnit();
   await systemctl('daemon-reload');
@@ -52,6 +53,7 @@ async function removeData(dir: string, { deleteVolumes = false, yes = false }: U
   await stopService();
   useServiceEnvironment();
   await removePeer(dir, deleteVolumes);
+  await closeFirewall(console.log);
   removeServiceConfig(console.log);
   for (const path of [join(dir, 'volumes'), dir]) removeIfEmpty(path);
 }

@@ -122,6 +122,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images: options.images });
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode()), dir), engine });
   }
+  if ('isSlow' in discovery) throw new Error(`${problem}; try again once \`docker info\` answers, or use --runtime process`);
   if (choice === 'docker') {
     throw new Error(`no Docker engine answers; start one, set DOCKER_HOST, or use --runtime process (${problem})`);
   }

@@ -8,7 +8,8 @@ import Dockerode from 'dockerode';
 
 export type Discovery =
   | { readonly version: string; readonly socket: string | undefined }
-  | { readonly problem: string };
+  /** `isSlow`: an engine took the connection and didn't answer, so it can't be taken for absent. */
+  | { readonly problem: string; readonly isSlow?: true };
 
 /** An engine that takes longer to state its version is treated as down. */
 const versionTimeoutMs = 20_000;
@@ -31,14 +32,16 @@ export async function selectEngine(dir: string, usedBefore: boolean): Promise<Di
 }
 
 /** The first of `sockets` that answers. `undefined` stands for DOCKER_HOST or the usual socket. */
-export async function findEngine(sockets: readonly (string | undefined)[]): Promise<Discovery> {
+export async function findEngine(sockets: readonly (string | undefined)[], timeoutMs: number = versionTimeoutMs): Promise<Discovery> {
   const problems: string[] = [];
   for (const socket of sockets) {
     try {
-      const docker = new Dockerode({ timeout: versionTimeoutMs, ...socket === undefined ? {} : { socketPath: socket } });
+      const docker = new Dockerode({ timeout: timeoutMs, ...socket === undefined ? {} : { socketPath: socket } });
       return { version: (await docker.version()).Version, socket };
     } catch (error) {
       const { code, address, message } = error as NodeJS.ErrnoException & { address?: string };
+      // The client ends a request that has timed out as if the engine had hung up.
+      if (code === 'ECONNRESET' || code === 'EAGAIN') return { problem: 'Docker did not answer in time', isSlow: true };
       if (code === 'EACCES') problems.push(`permission denied on ${address}: join the docker group or run as root`);
       else if (code !== 'ENOENT') problems.push(message);
     }
