@@ -7,7 +7,7 @@
 
 import type { Entry, LogMember, SnapshotMeta } from './protocol/log.ts';
 import type { FeedBatch } from './protocol/gossip.ts';
-import type { Command, CommandId } from './objects/commands.ts';
+import type { CommandId, LoggedCommand } from './objects/commands.ts';
 import type { JoinMessage, PeerMessage } from './messages.ts';
 import type { LogsRequest } from './protocol/request.ts';
 import { nodeName, revision } from './ids.ts';
@@ -45,8 +45,8 @@ export const decodeFeed = (frame: Uint8Array): FeedBatch | WireRefusal =>
   decode(frame, 'batch', limits.messageBytesMax, readFeed);
 
 /** May be longer than `limits.entryBytesMax`: who proposes it must look, and refuse it helpfully. */
-export const encodeCommand = (command: Command): Uint8Array => packOwn(packCommand(command));
-export const decodeCommand = (data: Uint8Array): Command | WireRefusal =>
+export const encodeCommand = (command: LoggedCommand): Uint8Array => packOwn(packCommand(command));
+export const decodeCommand = (data: Uint8Array): LoggedCommand | WireRefusal =>
   decode(data, 'command', limits.entryBytesMax, readCommand);
 
 /**

@@ -7,6 +7,7 @@
 import type { PeerId, Term } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Applied, Command, CommandId, Op } from '../../cluster/state/types.ts';
+import { withDeltas } from '../../cluster/state/deltas.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import { lastIncarnation } from '../../cluster/state/windows.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
@@ -86,7 +87,9 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
     }
     const id = nextId();
     const command: Command = fence === null ? { id, ops } : { id, fence, ops };
-    const data = encodeCommand(command);
+    const compact = encodeCommand({ ...command, ops: withDeltas(core.state, ops) });
+    // A delta that rewrites most of an object can be the longer of the two.
+    const data = compact.length <= limits.entryBytesMax ? compact : encodeCommand(command);
     if (data.length > limits.entryBytesMax) {
       core.defer(() => done(tooLarge(data.length)));
       return;

@@ -37,9 +37,6 @@ export const apiLimits = {
   fieldManagerBytesMax: 128,
   /** Path elements whose one form is remembered. */
   elementsKnownMax: 4_096,
-  /** Trie nodes for the parts of managedFields that objects share, and words of their entries. */
-  ownerNodesKept: 65_536,
-  ownerWordsKept: 1_024,
   updateManagersMax: 10,
   warningsMax: 20,
   /** Characters of one warning: a header must stay small. */

@@ -1,6 +1,7 @@
 // Commands that change objects, and their outcomes.
 
 import type { ObjectKey, PeerId, Revision, Term, Uid } from '../ids.ts';
+import type { Delta } from './delta.ts';
 import type { KubeObject } from './types.ts';
 
 /**
@@ -40,6 +41,17 @@ export interface Command {
   readonly fence?: Term;
   readonly ops: readonly Op[];
 }
+
+/** An update that carries only what changed since the revision that it expects. From feature level 3 on. */
+export interface DeltaOp {
+  readonly op: 'delta';
+  readonly key: ObjectKey;
+  readonly delta: Delta;
+  readonly expect: Expectation;
+}
+
+/** A command as an entry of the log holds it. */
+export interface LoggedCommand extends Omit<Command, 'ops'> { readonly ops: readonly (Op | DeltaOp)[] }
 
 export type RefusalReason =
   | 'AlreadyExists' | 'NotFound' | 'Conflict' | 'Invalid' | 'Forbidden' | 'Fenced' | 'TooOld';

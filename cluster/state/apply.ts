@@ -6,6 +6,7 @@
 
 import { revision as asRevision } from '../ids.ts';
 import { fail } from '../assert.ts';
+import type { LoggedCommand } from '../objects/commands.ts';
 import type { KubeObject } from '../objects/types.ts';
 import type { Entry } from '../protocol/log.ts';
 import { eachTime } from '../ports.ts';
@@ -19,7 +20,7 @@ import type { Making } from './indexes.ts';
 import { isRefused } from './refusals.ts';
 import { contentsOf, moveOn } from './state.ts';
 import type { Contents, State } from './state.ts';
-import type { Applied, Change, Command, Outcome, Refusal } from './types.ts';
+import type { Applied, Change, Outcome, Refusal } from './types.ts';
 import { entered, novelty } from './windows.ts';
 
 /** Applies the entry that follows the state's revision. `state` moves on to it. */
@@ -78,7 +79,7 @@ interface Effects {
 }
 
 /** What the command comes to. */
-function effectsOf(state: Contents, command: Command, entry: Entry, compares: boolean): Effects {
+function effectsOf(state: Contents, command: LoggedCommand, entry: Entry, compares: boolean): Effects {
   const none = { changes: [], digest: state.digest };
   if (command.fence !== undefined && command.fence !== entry.term) {
     const message = `made by the leader of term ${command.fence}, but this is term ${entry.term}`;

@@ -6,15 +6,16 @@
 import { splitKey, uid } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { unreachable } from '../assert.ts';
+import type { DeltaOp } from '../objects/commands.ts';
 import { resources } from '../objects/objects.ts';
 import type { KubeObject, Namespace, Service } from '../objects/types.ts';
 import { allocate, claimed, released } from './allocate.ts';
 import type { Allocations } from './allocate.ts';
+import { acceptsDeltas, objectAfter } from './deltas.ts';
 import { chargesFor } from './quota.ts';
 import {
   alreadyExists, definitionTerminating, invalid, isRefused, namespaceTerminating, notFound, unexpected,
 } from './refusals.ts';
-import { withSharedOwners } from './owners.ts';
 import { sameObject } from './same.ts';
 import type { Contents } from './state.ts';
 import type { Change, Expectation, Op, Refusal } from './types.ts';
@@ -56,13 +57,14 @@ export class Draft {
   }
 
   /** The object as it will be stored, or as it was last; or why the whole command is refused. */
-  carryOut(op: Op): KubeObject | Refusal {
+  carryOut(op: Op | DeltaOp): KubeObject | Refusal {
     const { key } = op, { resource, namespace, name } = splitKey(key);
     const target: Target = { key, resource, namespace, name, current: this.#get(key) };
     switch (op.op) {
       case 'create': return this.#create(target, op.object);
       case 'update': return this.#update(target, op.object, op.expect ?? {});
       case 'delete': return this.#delete(target, op.expect ?? {});
+      case 'delta': return this.#updateByDelta(target, op);
       default: return unreachable(op);
     }
   }
@@ -126,6 +128,16 @@ export class Draft {
     return sameObject(ready, current) ? current : this.#put(target, ready);
   }
 
+  #updateByDelta(target: Target, op: DeltaOp): KubeObject | Refusal {
+    const { key, current } = target;
+    // Earlier releases can't read such a command, and so change nothing either.
+    if (!acceptsDeltas(this.#state)) return invalid(key, 'delta', 'Forbidden: not available at this feature level');
+    if (current === null) return notFound(key);
+    const object = objectAfter(current, op);
+    if (object !== null) return this.#update(target, object, op.expect);
+    return unexpected(key, current, op.expect) ?? invalid(key, 'delta', 'Invalid value: it does not give a valid object');
+  }
+
   #delete(target: Target, expect: Expectation): KubeObject | Refusal {
     const { key, current } = target;
     if (current === null) return notFound(key);
@@ -175,7 +187,7 @@ export class Draft {
 
   #stamped(object: KubeObject): KubeObject {
     const stamped = { ...object.metadata, resourceVersion: this.#resourceVersion };
-    return withSharedOwners({ ...object, metadata: stamped });
+    return { ...object, metadata: stamped };
   }
 }
 

@@ -7,6 +7,7 @@ import { forget } from '../objects/encoded.ts';
 import { controllerOf, resources, serviceNameLabel } from '../objects/objects.ts';
 import type { EndpointSlice, KubeObject, Pod, Service } from '../objects/types.ts';
 import { claimed, released } from './allocate.ts';
+import { shareParts } from './sharing.ts';
 import type { Contents } from './state.ts';
 import { Tree } from './tree.ts';
 
@@ -17,6 +18,7 @@ export type Making = { -readonly [Name in keyof Contents]: Contents[Name] };
 export function place(made: Making, key: ObjectKey, object: KubeObject | null): void {
   const before = made.objects.get(key) ?? null;
   if (before !== null && before !== object) forget(before);
+  if (object !== null) shareParts(object, before, made.objects.beside(key));
   made.objects = made.objects.with(key, object);
   const { resource, namespace } = splitKey(key);
   if (resource === resources.pods) rebind(made, key, before as Pod | null, object as Pod | null);

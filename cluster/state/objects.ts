@@ -27,6 +27,9 @@ export class Objects {
 
   get(key: ObjectKey): KubeObject | undefined { return this.#of(resourceOf(key))?.get(key); }
 
+  /** An object of the same resource whose key is next to this one. */
+  beside(key: ObjectKey): KubeObject | undefined { return this.#of(resourceOf(key))?.beside(key); }
+
   /** With the object in the place of what the key held; null takes it away. */
   with(key: ObjectKey, object: KubeObject | null): Objects {
     const resource = resourceOf(key), known = this.#places.get(resource), at = known ?? this.#trees.length;

@@ -14,7 +14,6 @@ import { parseCidr } from './allocate.ts';
 import { Changes } from './changes.ts';
 import { place } from './indexes.ts';
 import type { Making } from './indexes.ts';
-import { withSharedOwners } from './owners.ts';
 import { everything, inTurn } from './query.ts';
 import type { Keyed } from './query.ts';
 import { contentsOf, emptyContents, stateOf } from './state.ts';
@@ -146,7 +145,7 @@ function readContents(bytes: Uint8Array): Contents | Refused {
       return { refusal: `not a snapshot: no object after ${made.objects.size} of them` };
     }
     if (made.objects.get(key) !== undefined) return { refusal: `not a snapshot: ${key} is in it twice` };
-    place(made, key, withSharedOwners(object));
+    place(made, key, object);
   }
   if (made.objects.size === head.objects) return made;
   return { refusal: `not a whole snapshot: it holds ${made.objects.size} of ${head.objects} objects` };

@@ -43,6 +43,14 @@ export class Tree<V> {
     return node.keys[at] === key ? node.values[at] : undefined;
   }
 
+  /** The value of a neighbouring key, preferably the lower one. Only the key's own leaf is searched. */
+  beside(key: string): V | undefined {
+    let node = this.#root;
+    while (node.nodes.length > 0) node = node.nodes[childFor(node, key)] as Node<V>;
+    const at = position(node.keys, key);
+    return node.values[at > 0 ? at - 1 : node.keys[0] === key ? 1 : 0];
+  }
+
   with(key: string, value: V): Tree<V> {
     const made = put(this.#root, key, value);
     return new Tree(made.length === 1 ? made[0] as Node<V> : branch(made));

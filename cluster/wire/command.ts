@@ -13,18 +13,19 @@ import type { KubeObject } from '../objects/types.ts';
 import type { Plain } from './codec.ts';
 import { malformed } from './fields.ts';
 import type { Fields } from './fields.ts';
-import type { Command, CommandId, Expectation, Op } from '../objects/commands.ts';
+import type { Delta } from '../objects/delta.ts';
+import type { CommandId, DeltaOp, Expectation, LoggedCommand, Op } from '../objects/commands.ts';
 
 /** Positions are the numbers on the wire: add at the end only. */
-const opNames = ['create', 'update', 'delete'] as const satisfies readonly Op['op'][];
+const opNames = ['create', 'update', 'delete', 'delta'] as const satisfies readonly (Op | DeltaOp)['op'][];
 
-export function packCommand(command: Command): Plain {
+export function packCommand(command: LoggedCommand): Plain {
   const { origin, incarnation, sequence } = command.id;
   assert(command.ops.length <= limits.opsPerCommandMax, 'a command has too many operations');
   return [origin, incarnation, sequence, command.fence ?? null, command.ops.map(packOp)];
 }
 
-export function readCommand(fields: Fields): Command {
+export function readCommand(fields: Fields): LoggedCommand {
   const id = readCommandId(fields);
   const fence = fields.orNull((f) => f.term('fence'));
   const ops = fields.list('ops', limits.opsPerCommandMax, readOp);
@@ -38,20 +39,22 @@ export function readCommandId(fields: Fields): CommandId {
   };
 }
 
-function packOp(op: Op): Plain {
+function packOp(op: Op | DeltaOp): Plain {
   const name = opNames.indexOf(op.op);
   switch (op.op) {
     case 'create': return [name, op.key, JSON.stringify(op.object), null];
     case 'update': return [name, op.key, JSON.stringify(op.object), packExpectation(op.expect)];
     case 'delete': return [name, op.key, null, packExpectation(op.expect)];
+    case 'delta': return [name, op.key, JSON.stringify(op.delta), packExpectation(op.expect)];
     default: return unreachable(op);
   }
 }
 
-function readOp(items: Fields): Op {
+function readOp(items: Fields): Op | DeltaOp {
   const fields = items.nested('op');
   const op = fields.word('op', opNames);
   const key = readKey(fields);
+  if (op === 'delta') return readDelta(key, fields);
   const object = fields.orNull(readObject);
   const expect = fields.orNull(readExpectation);
   fields.end('op');
@@ -63,6 +66,14 @@ function readOp(items: Fields): Op {
   if (op === 'update') return expect === null ? { op, key, object } : { op, key, object, expect };
   if (expect !== null) malformed('a create expects nothing');
   return { op, key, object };
+}
+
+/** Whether the delta itself is sound shows when it is applied. */
+function readDelta(key: ObjectKey, fields: Fields): DeltaOp {
+  const delta = readJson(fields, 'delta') as Delta, expect = readExpectation(fields);
+  fields.end('op');
+  if (expect.revision === undefined) malformed('a delta names no revision');
+  return { op: 'delta', key, delta, expect };
 }
 
 function packExpectation(expect: Expectation | undefined): Plain {
@@ -86,14 +97,17 @@ function readKey(fields: Fields): ObjectKey {
   return key as ObjectKey;
 }
 
-function readObject(fields: Fields): KubeObject {
-  const text = fields.text('object', limits.entryBytesMax);
-  let value: unknown;
+function readJson(fields: Fields, what: string): unknown {
+  const text = fields.text(what, limits.entryBytesMax);
   try {
-    value = JSON.parse(text);
+    return JSON.parse(text);
   } catch {
-    malformed('object is no JSON');
+    malformed(`${what} is no JSON`);
   }
+}
+
+function readObject(fields: Fields): KubeObject {
+  const value = readJson(fields, 'object');
   if (!isRecord(value)) malformed('object is no JSON object');
   if (isDeeper(value, limits.objectDepthMax)) malformed(`object is deeper than ${limits.objectDepthMax}`);
   if (!isKubeObject(value)) malformed('object lacks apiVersion, kind or proper metadata');
@@ -104,7 +118,8 @@ function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function isKubeObject(value: Record<string, unknown>): value is Record<string, unknown> & KubeObject {
+export function isKubeObject(value: unknown): value is KubeObject {
+  if (!isRecord(value)) return false;
   const meta = value['metadata'];
   return isText(value['apiVersion']) && isText(value['kind']) && isRecord(meta)
     && isText(meta['name']) && isText(meta['uid']) && isText(meta['creationTimestamp'])

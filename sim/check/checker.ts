@@ -7,6 +7,7 @@ import type { LogDescription } from '../../cluster/log/log.ts';
 import type { Entry, LogMember, LogRecovery } from '../../cluster/protocol/log.ts';
 import { eachTime } from '../../cluster/ports.ts';
 import type { DiskWrite, OncePort } from '../../cluster/ports.ts';
+import { withoutDeltas } from '../../cluster/state/deltas.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Contents, State } from '../../cluster/state/state.ts';
 import type { Applied } from '../../cluster/state/types.ts';
@@ -197,9 +198,10 @@ export function createChecker(
   /** `held`: by the state before it. */
   function judge(entry: Entry, applied: Applied, held: Contents): void {
     sight.took(entry);
-    const command = entry.kind === 'command' ? once.entry(entry, () => decodeCommand(entry.data)) : null;
+    const logged = entry.kind === 'command' ? once.entry(entry, () => decodeCommand(entry.data)) : null;
     if (entry.kind === 'config') judgeMembers(entry);
-    if (command === null || isRefusal(command)) return;
+    if (logged === null || isRefusal(logged)) return;
+    const command = withoutDeltas(held, logged);
     effects.applied(held, history.state, command, applied);
     scheduling.applied(history.state, entry, command, applied);
     quotas.applied(history.state, applied.changes);

@@ -12,7 +12,6 @@ import { limits } from '../../../cluster/limits.ts';
 import { quorum, reachedByQuorum } from '../../../cluster/log/voters.ts';
 import { utf8Length } from '../../../cluster/objects/text.ts';
 import { createRandom } from '../../../cluster/random.ts';
-import { withSharedOwners } from '../../../cluster/state/owners.ts';
 import { packOwn, unpack } from '../../../cluster/wire/codec.ts';
 
 const random = createRandom(30);
@@ -42,17 +41,6 @@ test('utf8Length counts bytes', () => {
 test('a UUID keeps its random bits around the version and the variant', () => {
   assert.is(uuid({ u32: () => 0xfedcba98 }), 'fedcba98-fedc-4a98-bedc-ba98fedcba98');
   assert.is(uuid({ u32: () => 0 }), '00000000-0000-4000-8000-000000000000');
-});
-
-test('shared field sets keep their content and order, also when the cache overflows', () => {
-  const setOf = (depth) =>
-    Object.fromEntries(times(random.below(depth), () => [pick(['.', 'f:a', 'f:b', '__proto__']), setOf(depth - 1)]));
-  const share = (fieldsV1) => withSharedOwners({ metadata: { managedFields: [{ fieldsV1 }] } }).metadata.managedFields[0].fieldsV1;
-  const huge = Object.fromEntries(times(limits.ownerNodesKept + 1, (n) => [`f:${n}`, {}]));
-  for (const set of times(1_000, (n) => (n === 500 ? huge : setOf(5)))) {
-    assert.is(JSON.stringify(share(set)), JSON.stringify(set));
-  }
-  assert.is(share({ 'f:a': { '.': {} } }), share({ 'f:a': { '.': {} } }));
 });
 
 test('a decoded frame is unaffected when its buffer is reused', () => {

@@ -1,0 +1,61 @@
+// Stores equal parts of objects once. Objects that are neighbours by key, such as the pods of one ReplicaSet or the
+// events about them, are mostly the same, and so are two revisions of one object.
+//
+// Parts are swapped in place, and only for parts with the same JSON text, so nobody can tell but by identity.
+
+import type { KubeObject } from '../objects/types.ts';
+
+type Parts = Record<string, unknown>;
+
+/** Field sets have one of these for each field. */
+const emptyObject: Parts = Object.freeze({});
+
+/** What `object` has taken over from `previous`, its last revision, is shared already and not looked into. */
+export function shareParts(object: KubeObject, previous: KubeObject | null, neighbour: KubeObject | undefined): void {
+  shared(object, previous, neighbour);
+}
+
+/** Returns `previous` or `similar` if the value equals that, and else the value with its parts shared. */
+function shared(value: unknown, previous: unknown, similar: unknown): unknown {
+  // Equal strings may still be two copies.
+  if (value === previous) return previous;
+  if (value === similar) return similar;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return sharedList(value, listIn(previous), listIn(similar));
+  return sharedObject(value as Parts, objectIn(previous), objectIn(similar));
+}
+
+function sharedList(list: unknown[], previous: readonly unknown[] | null, similar: readonly unknown[] | null): unknown {
+  let isPrevious = previous?.length === list.length, isSimilar = similar?.length === list.length;
+  for (let at = 0; at < list.length; at++) {
+    const item = list[at] = shared(list[at], previous?.[at], similar?.[at]);
+    isPrevious &&= item === previous?.[at];
+    isSimilar &&= item === similar?.[at];
+  }
+  return isPrevious ? previous : isSimilar ? similar : list;
+}
+
+function sharedObject(object: Parts, previous: Parts, similar: Parts): unknown {
+  let isPrevious = true, isSimilar = true, isEmpty = true;
+  for (const name in object) {
+    isEmpty = false;
+    // Where the others lack this field, they would answer with their prototype.
+    if (name === '__proto__') return object;
+    const before = previous[name], beside = similar[name];
+    const field = object[name] = shared(object[name], before, beside);
+    isPrevious &&= field === before;
+    isSimilar &&= field === beside;
+  }
+  if (isEmpty) return emptyObject;
+  if (isPrevious && hasSameNames(object, previous)) return previous;
+  return isSimilar && hasSameNames(object, similar) ? similar : object;
+}
+
+function hasSameNames(a: Parts, b: Parts): boolean {
+  const names = Object.keys(a), others = Object.keys(b);
+  return names.length === others.length && names.every((name, at) => name === others[at]);
+}
+
+const listIn = (value: unknown): readonly unknown[] | null => (Array.isArray(value) ? value : null);
+const objectIn = (value: unknown): Parts =>
+  (typeof value === 'object' && value !== null && !Array.isArray(value) ? value as Parts : emptyObject);
