@@ -81,8 +81,7 @@ function editObject(before: JsonObject, edits: JsonObject, names: readonly Json[
 
 function editList(before: readonly Json[], edits: JsonObject, length: number, levels: number): Json | undefined {
   if (!Number.isInteger(length) || length < 0 || length > before.length + Object.keys(edits).length) return undefined;
-  // A list that grows by `push` keeps spare capacity, and these are kept for long.
-  const result = new Array<Json>(length);
+  const result = before.slice(0, length);
   for (let at = 0; at < length; at++) {
     const delta = edits[at], value = delta === undefined ? before[at] : applyDelta(before[at], delta, levels - 1);
     if (value === undefined) return undefined;
