@@ -10,12 +10,13 @@ import { addressProblems } from './address-problems.ts';
 import { imageProblems } from './image-problems.ts';
 import { domainsOf, nodeOf } from './member-nodes.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
+import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
 import type { VolumeProblem } from './volume-problems.ts';
 
 export interface Problem {
   readonly reason: VolumeProblem['reason']
-    | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
+    | 'NoPodSubnet' | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
     | 'ImageShortOfCopies' | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
   readonly message: string;
 }
@@ -29,6 +30,7 @@ export function problemsOf(
     ...addressProblems(state, sorted),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
     ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
+    ...subnetProblems(state),
     ...volumeProblems(state),
     ...claimProblems(state),
     ...imageProblems(state),

@@ -3,6 +3,8 @@
 export const podNetworkLimits = {
   /** A /24 holds 252 pods, over twice a node's 110, so a freed address is not reused soon. */
   nodeSubnetPrefix: 24,
+  /** Ranges in `clusterCIDR`. Even if each is a /16, they hold 8,192 nodes. */
+  podRangesMax: 32,
   /** Nodes that get a subnet in one command. A conflict on any of them repeats the whole command. */
   subnetsPerCommandMax: 32,
   /** LANs that a node publishes, and exceptions from them. Nodes on a further LAN are reached through the tunnel. */
@@ -26,10 +28,16 @@ export const podNetworkLimits = {
    * nft commands slower, while a rule only costs a new connection one more comparison.
    */
   endpointRulesMax: 16,
+  /** Labels per namespace by which pods are indexed for selectors. A selector of other labels scans its namespace. */
+  indexedLabelsMax: 16,
+  /** Nodes behind the Service `kubernetes`. Every node has a rule for each, and hears of each change. */
+  apiEndpointsMax: 16,
   /** How often the kernel's rules are checked. This bounds the outage after a firewall reload. */
   repairIntervalMs: 2_000,
   /** How often links and iptables rules are checked as well, which takes several commands. */
   fullRepairIntervalMs: 10_000,
+  /** With more nodes than this, both intervals grow in proportion, so that checking routes costs the same per second. */
+  nodesPerCheck: 1_000,
   /** A port stays its host program's for this long after it was closed, which covers a restart. */
   listenerLingerMs: 6_000,
   /** Listening ports in a Node's annotation, about 5 KB. The node itself protects any further ones. */

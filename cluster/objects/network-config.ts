@@ -12,6 +12,7 @@ import type { ConfigMap } from './types.ts';
 export type NetworkBackend = 'auto' | 'vxlan';
 
 export interface NetworkConfig {
+  /** One range, or several with commas, which are used in turn. See `podRanges`. */
   readonly clusterCIDR: string;
   readonly backend: NetworkBackend;
   /** `none` leaves LoadBalancer Services to another controller, such as MetalLB. */
@@ -62,6 +63,27 @@ export function parseMtu(text: string): number | string {
 }
 
 export const reservedRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4'];
+
+const rangeTexts = (clusterCIDR: string): readonly string[] => clusterCIDR.split(',').map((text) => text.trim());
+
+/** Leaves out what is not a range. */
+export function podRanges(clusterCIDR: string): readonly Subnet[] {
+  return rangeTexts(clusterCIDR).flatMap((text) => parseSubnet(text) ?? []);
+}
+
+/** Returns the ranges for pod addresses, or the reason why `text` can't be a list of them. */
+export function parseClusterCidrs(text: string, serviceCidr: string): readonly Subnet[] | string {
+  const texts = rangeTexts(text), ranges: Subnet[] = [];
+  if (texts.length > podNetworkLimits.podRangesMax) return `must not have more than ${podNetworkLimits.podRangesMax} ranges`;
+  for (const each of texts) {
+    const range = parseClusterCidr(each, serviceCidr);
+    if (typeof range === 'string') return texts.length === 1 ? range : `has the entry ${JSON.stringify(each)}, which ${range}`;
+    const earlier = ranges.find((other) => overlaps(other, range));
+    if (earlier !== undefined) return `has the entry "${each}", which overlaps ${formatSubnet(earlier)}`;
+    ranges.push(range);
+  }
+  return ranges;
+}
 
 /** Returns the range for pod addresses, or the reason why `text` can't be one. */
 export function parseClusterCidr(text: string, serviceCidr: string): Subnet | string {

@@ -6,6 +6,9 @@ import type { Node } from './types.ts';
 
 export const zoneLabel = 'topology.kubernetes.io/zone';
 
+/** Keeps pods off a node for which no subnet is left. */
+export const lacksSubnetTaint = 'shoal.dev/no-pod-subnet';
+
 export function internalAddress(node: Node): string | null {
   const found = node.status?.addresses?.find(({ type, address }) => type === 'InternalIP' && isIpv4(address));
   return found?.address ?? null;

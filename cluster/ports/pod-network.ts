@@ -33,7 +33,7 @@ export interface NetworkPlan {
   /** The floating addresses of load balancers. Absent unless the cluster has a range for them. */
   readonly balancerIPs?: readonly string[];
   /** By a node's address and then by port, such as `22/TCP`: who uses it, so that no Service may. */
-  readonly portsInUse?: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly portsInUse?: Pick<ReadonlyMap<string, ReadonlyMap<string, string>>, 'get'>;
 }
 
 export interface NetworkNode {

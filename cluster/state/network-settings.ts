@@ -4,7 +4,7 @@ import { overlaps, parseSubnet } from '../objects/ipv4.ts';
 import type { Subnet } from '../objects/ipv4.ts';
 import { parseNetworkAccess } from '../objects/network-access.ts';
 import type { NetworkAccess } from '../objects/network-access.ts';
-import { networkConfigKey } from '../objects/network-config.ts';
+import { networkConfigKey, parseClusterCidrs, podRanges } from '../objects/network-config.ts';
 import { podSubnet } from '../objects/node-network.ts';
 import { resources } from '../objects/objects.ts';
 import type { ConfigMap, Node } from '../objects/types.ts';
@@ -18,10 +18,19 @@ export function networkAccessOf(state: State): NetworkAccess {
   return parseNetworkAccess(get<ConfigMap>(state, networkConfigKey));
 }
 
+const clusterCidrOf = (state: State): string => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'] ?? '';
+
+/** Why a node gets no subnet, and what to do about it. */
+export function subnetShortage(state: State): string {
+  const text = clusterCidrOf(state), ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
+  return typeof ranges === 'string' ? `clusterCIDR in ${networkSettingsName} ${ranges}.`
+    : `Every subnet of ${text} is taken. Append a further range, after a comma, to clusterCIDR in ${networkSettingsName}.`;
+}
+
 /** The ranges of cluster IPs and pods, including the subnets that nodes kept when the pod range was changed. */
 export function internalRanges(state: State): readonly Subnet[] {
-  const podRange = get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'] ?? '';
-  const ranges = [contentsOf(state).serviceCidr, podRange].flatMap((text) => parseSubnet(text) ?? []);
+  const services = parseSubnet(contentsOf(state).serviceCidr);
+  const ranges = [...services === null ? [] : [services], ...podRanges(clusterCidrOf(state))];
   const subnets = list<Node>(state, resources.nodes).flatMap((node) => podSubnet(node) ?? []);
   return [...ranges, ...subnets.filter((subnet) => !ranges.some((range) => overlaps(range, subnet)))];
 }

@@ -55,6 +55,8 @@ export class Objects {
   /** Of everything that was ever stored, sorted; some may be empty by now. */
   resources(): readonly ResourceName[] { return [...this.#places.keys()].sort() as ResourceName[]; }
 
+  tree(resource: ResourceName): Tree<KubeObject> { return this.#of(resource) ?? Tree.empty; }
+
   count(resource: ResourceName): number { return this.#of(resource)?.size ?? 0; }
 
   #of(resource: string): Tree<KubeObject> | undefined {

@@ -78,10 +78,31 @@ export class Tree<V> {
     return found;
   }
 
+  /** The keys whose values differ from those of `earlier`, in no order. It skips the nodes that the two share. */
+  changesFrom(earlier: Tree<V>): readonly (readonly [key: string, before: V | undefined, after: V | undefined])[] {
+    if (earlier.#root === this.#root) return none;
+    const [before, after] = unshared([earlier.#root], [this.#root]).map((leaves) =>
+      new Map(leaves.flatMap(({ keys, values }) => keys.map((key, at) => [key, values[at] as V] as const))));
+    return [...new Set([...before?.keys() ?? [], ...after?.keys() ?? []])]
+      .map((key) => [key, before?.get(key), after?.get(key)] as const).filter(([, old, now]) => old !== now);
+  }
+
   keys(): readonly string[] {
     return (none as readonly string[]).concat(...leavesOf(this.#root).map(({ keys }) => keys));
   }
 }
+
+/** The leaves below each row of nodes that aren't also below the other. */
+function unshared<V>(a: readonly Node<V>[], b: readonly Node<V>[]): readonly (readonly Node<V>[])[] {
+  const inA = new Set(a), inB = new Set(b);
+  const rows = [a.filter((node) => !inB.has(node)), b.filter((node) => !inA.has(node))];
+  const heights = rows.map(([first]) => heightOf(first)), highest = Math.max(...heights);
+  if (highest <= 1) return rows;
+  const [left = [], right = []] = rows.map((row, at) => (heights[at] === highest ? row.flatMap(({ nodes }) => nodes) : row));
+  return unshared(left, right);
+}
+
+const heightOf = (node: Node<unknown> | undefined): number => (node === undefined ? 0 : 1 + heightOf(node.nodes[0]));
 
 /** The first position whose key is not lower. */
 function position(keys: readonly string[], key: string): number {

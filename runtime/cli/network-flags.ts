@@ -3,8 +3,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { floatingIpSettingsError, parseRanges, virtualIpError } from '../../cluster/objects/floating-ip-settings.ts';
-import { parseSubnet } from '../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, parseClusterCidr, parseMtu } from '../../cluster/objects/network-config.ts';
+import { defaultNetworkConfig, parseClusterCidrs, parseMtu, podRanges } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
 import { hostNetworkIn } from '../admin/host-networks.ts';
@@ -47,7 +46,7 @@ function loadBalancerRange(text: string): string {
 }
 
 function clusterCidr(text: string): string {
-  const range = parseClusterCidr(text, defaultServiceCidr);
+  const range = parseClusterCidrs(text, defaultServiceCidr);
   if (typeof range === 'string') throw new InvalidArgumentError(`it ${range}`);
   return text;
 }
@@ -77,7 +76,7 @@ export function networkSettings(flags: NetworkFlags, known: Settings, joins: boo
     ...virtualIP === '' ? {} : { virtualIP },
     ...range === '' ? {} : { loadBalancerRange: range },
   };
-  const internal = [defaultServiceCidr, settings.clusterCIDR ?? ''].flatMap((text) => parseSubnet(text) ?? []);
+  const internal = [defaultServiceCidr, settings.clusterCIDR ?? ''].flatMap(podRanges);
   const error = floatingIpSettingsError(settings, internal,
     { virtualIP: '--virtual-ip', range: '--load-balancer-range', none: '--load-balancer none' });
   if (error !== null) throw new WrongCall(error);

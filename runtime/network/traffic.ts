@@ -4,6 +4,7 @@
 // relay serves node ports, and the log says what is missing.
 
 import { join } from 'node:path';
+import { sameContent } from '../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
@@ -84,7 +85,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
 
   function update(): void {
     if (given === null) return;
-    const dockerSubnet = engine?.subnet ?? readRoutes().find(({ device }) => device === 'docker0')?.to;
+    const dockerSubnet = engine?.subnet ?? (kernel?.hostRoutes ?? readRoutes()).find(({ device }) => device === 'docker0')?.to;
     const around = { hostIP: plan.self?.address ?? hostIP, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
     const claims = { plan, listeners: listening?.current() ?? [], hostAddresses, warn };
     const routes = withoutConflicts(usableRoutes(given, around), claims);
@@ -111,7 +112,8 @@ export function createTraffic(options: TrafficOptions): Traffic {
       update();
     },
     configure(next) {
-      plan = next;
+      // What is derived from the nodes is kept for as long as they are the same array.
+      plan = sameContent(next.nodes, plan.nodes) ? { ...next, nodes: plan.nodes } : next;
       overriddenFlags(requested, plan.config).forEach(warn);
       update();
     },

@@ -9,8 +9,9 @@ import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
-import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 import { networkAccessOf } from '../../../cluster/state/network-settings.ts';
+import { nodeOfPodAddress } from '../../../cluster/state/node-index.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { policiesFor } from '../podnetwork/policy.ts';
@@ -24,17 +25,14 @@ export interface DnsClient {
 /** Null if the client may. Otherwise the pod that asked, or `unknown` for a pod address that no known pod has. */
 export function deniedClient(state: State, { ip, uid }: DnsClient): Pod | 'unknown' | null {
   if (list(state, networkPolicies).length === 0 || !networkAccessOf(state).dnsEgressChecks) return null;
-  for (const node of list<Node>(state, resources.nodes)) {
-    const subnet = podSubnet(node);
-    if (subnet === null || !contains(subnet, ip)) continue;
-    const server = firstAddress(subnet);
-    // The node's own addresses, on its bridge and its tunnel.
-    if (ip === server || ip === formatAddress(subnet.base)) return null;
-    const pods = podsOnNode(state, node.metadata.name)
-      .filter((pod) => !isEnded(pod) && (uid === undefined ? pod.status?.podIP === ip : pod.metadata.uid === uid));
-    return pods.length === 0 ? 'unknown' : pods.find((pod) => !mayUseDns(state, pod, server)) ?? null;
-  }
-  return null;
+  const node = nodeOfPodAddress(state, ip), subnet = node && podSubnet(node);
+  if (node === null || subnet === null) return null;
+  const server = firstAddress(subnet);
+  // The node's own addresses, on its bridge and its tunnel.
+  if (ip === server || ip === formatAddress(subnet.base)) return null;
+  const pods = podsOnNode(state, node.metadata.name)
+    .filter((pod) => !isEnded(pod) && (uid === undefined ? pod.status?.podIP === ip : pod.metadata.uid === uid));
+  return pods.length === 0 ? 'unknown' : pods.find((pod) => !mayUseDns(state, pod, server)) ?? null;
 }
 
 function mayUseDns(state: State, pod: Pod, server: string): boolean {

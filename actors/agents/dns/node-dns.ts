@@ -6,6 +6,7 @@ import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
+import { lowerBound } from '../../../cluster/state/order.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
 
@@ -14,23 +15,28 @@ export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>)
   const port = services.host?.ports.dns;
   if (port === undefined) return null;
   const nodes = list<Node>(services.state(), resources.nodes);
+  const { name } = services.self, at = lowerBound(nodes, ({ metadata }) => (metadata.name < name ? -1 : 1));
+  const self = nodes[at]?.metadata.name === name ? nodes[at] : undefined, gateway = self && serverOf(self);
   // The port learns the bridge's address a moment after the peer starts. Running pods must keep it meanwhile.
-  const bridged = services.host?.ports.podNetwork?.usesBridge?.() === true
-    ? nodes.find(({ metadata }) => metadata.name === services.self.name) : undefined;
-  const own = bridged === undefined ? port.address() : serverOf(bridged);
-  return { ...port.hostFiles(), servers: own === null ? [] : withStandby(own, nodes) };
+  const own = gateway !== undefined && services.host?.ports.podNetwork?.usesBridge?.() === true ? gateway : port.address();
+  return { ...port.hostFiles(), servers: own === null ? [] : withStandby(own, nodes, own === gateway ? at : -1) };
 }
 
-/** The standby is the next ready node on the pod network by name, so each node stands by for about one other. */
-export function withStandby(own: string, nodes: readonly Node[]): readonly string[] {
-  const at = nodes.findIndex((node) => serverOf(node) === own);
+/**
+ * The standby is the next ready node on the pod network by name, so each node stands by for about one other.
+ * `at` is the position of the node that serves at `own`.
+ */
+export function withStandby(
+  own: string, nodes: readonly Node[], at: number = nodes.findIndex((node) => serverOf(node) === own),
+): readonly string[] {
   if (at < 0) return [own];
-  const others = [...nodes.slice(at + 1), ...nodes.slice(0, at)];
-  for (const node of [...others.filter(isReadyNode), ...others]) {
-    const standby = serverOf(node);
-    if (standby !== null) return [own, standby];
+  let unready: string | null = null;
+  for (let step = 1; step < nodes.length; step += 1) {
+    const node = nodes[(at + step) % nodes.length] as Node, standby = serverOf(node);
+    if (standby !== null && isReadyNode(node)) return [own, standby];
+    unready ??= standby;
   }
-  return [own];
+  return unready === null ? [own] : [own, unready];
 }
 
 function serverOf(node: Node): string | null {

@@ -1,9 +1,9 @@
 // Maps addresses back to names, for PTR records.
 
 import { contains, parseSubnet } from '../../../cluster/objects/ipv4.ts';
-import { podSubnet } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { KubeObject, Node, Service } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Service } from '../../../cluster/objects/types.ts';
+import { nodeOfPodAddress } from '../../../cluster/state/node-index.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -34,8 +34,8 @@ export function namesOf(state: State, address: string): readonly string[] {
 
 /** Whether the address is in the Service range or a pod subnet, which upstream servers know nothing about. */
 export function isClusterAddress(state: State, address: string): boolean {
-  const ranges = [parseSubnet(contentsOf(state).serviceCidr), ...list<Node>(state, resources.nodes).map(podSubnet)];
-  return ranges.some((range) => range !== null && contains(range, address));
+  const services = parseSubnet(contentsOf(state).serviceCidr);
+  return (services !== null && contains(services, address)) || nodeOfPodAddress(state, address) !== null;
 }
 
 function namedAddresses(state: State, service: Service): readonly Named[] {

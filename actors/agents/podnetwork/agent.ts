@@ -1,14 +1,21 @@
 // Keeps the node's pod network in line with the local state. It needs no quorum.
 
 import { setup } from 'xstate';
+import { splitKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { networkConfigKey } from '../../../cluster/objects/network-config.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
+import { refreshPodLabels } from '../../../cluster/state/pods-by-label.ts';
+import type { Change } from '../../../cluster/state/types.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Agent, Reachability } from '../agent.ts';
-import { networkPlan } from './plan.ts';
+import { changesPlan, networkPlan } from './plan.ts';
+import { changesRules } from './policy.ts';
+import type { PodTest } from './policy.ts';
 import { createPortReport } from './port-report.ts';
 
 const podNetworkMachine = setup({
@@ -31,11 +38,11 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
   const port = services.host?.ports.podNetwork;
   if (port === undefined) return null;
   const { name } = services.self;
-  let hasIsolatedPods = false;
+  let tests: PodTest[] = [];
 
   const configure = (): void => {
-    const plan = networkPlan(services.state(), name);
-    hasIsolatedPods = plan.pods.some(({ ingress, egress }) => ingress !== null || egress !== null);
+    tests = [];
+    const plan = networkPlan(services.state(), name, tests);
     const unreachable = new Set(paths?.unreachable());
     port.configure(unreachable.size === 0 ? plan
       : { ...plan, nodes: plan.nodes.map((node) => (unreachable.has(node.name) ? { ...node, unreachable: true } : node)) });
@@ -52,10 +59,13 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
     reportTimer = services.clock.setTimeout(reportPorts, podNetworkLimits.portReportIntervalMs);
   }
 
-  function affectsPlan({ nodes, pods, references, networkPolicies, floatingIps }: Concerns): boolean {
-    if (nodes.size > 0 || references.has('kube-system') || networkPolicies === true || floatingIps === true) return true;
-    // A policy can select pods on any node.
-    return hasIsolatedPods ? pods.size > 0 : pods.has(name);
+  function affectsPlan({ pods, networkPolicies, floatingIps }: Concerns, changes: readonly Change[]): boolean {
+    if (pods.has(name) || networkPolicies === true || floatingIps === true) return true;
+    return changes.some((change) => {
+      const { resource } = splitKey(change.key);
+      if (resource === resources.pods) return tests.length > 0 && changesRules(tests, change);
+      return resource === resources.nodes ? changesPlan(change) : change.key === networkConfigKey;
+    });
   }
 
   return {
@@ -63,10 +73,11 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
       actor.send({ type: 'start' });
       reportPorts();
     },
-    changes(concerns) {
+    changes(concerns, changes) {
+      if (concerns.pods.size > 0) refreshPodLabels(services.state());
       const hasNewPod = concerns.pods.get(name)?.some(({ previous }) => (previous as Pod | null)?.spec.nodeName !== name);
       if (hasNewPod) actor.send({ type: 'pod-added' });
-      else if (actor.snapshot().value === 'configured' && affectsPlan(concerns)) actor.send({ type: 'changed' });
+      else if (actor.snapshot().value === 'configured' && affectsPlan(concerns, changes)) actor.send({ type: 'changed' });
     },
     reachability: () => actor.send({ type: 'changed' }),
     stop() {

@@ -1,7 +1,9 @@
 // Derives a node's network plan from the cluster state.
 
+import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
+import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
 import { lansOf } from '../../../cluster/objects/node-lans.ts';
 import { internalAddress, owningPeer, podSubnet } from '../../../cluster/objects/node-network.ts';
@@ -15,12 +17,15 @@ import { floatingIpSettingsOf, floatingIpsOf } from '../../../cluster/state/floa
 import { internalRanges, networkAccessOf } from '../../../cluster/state/network-settings.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import type { Change } from '../../../cluster/state/types.ts';
 import { createPolicyCompiler } from './policy.ts';
+import type { PodTest } from './policy.ts';
 
-export function networkPlan(state: State, nodeName: string): NetworkPlan {
+/** Adds to `tests` what tells the pods on which the plan's policies depend. */
+export function networkPlan(state: State, nodeName: string, tests: PodTest[] = []): NetworkPlan {
   const self = get<Node>(state, objectKey(resources.nodes, '', nodeName));
   const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
-  const allowed = createPolicyCompiler(state);
+  const allowed = createPolicyCompiler(state, tests);
   return {
     ...accessRules(state),
     ...floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) },
@@ -36,6 +41,13 @@ export function networkPlan(state: State, nodeName: string): NetworkPlan {
   };
 }
 
+/** Most changes of a Node, such as of its conditions, don't. */
+export function changesPlan({ type, object, previous }: Change): boolean {
+  if (type === 'DELETED' || previous === null) return true;
+  const part = (node: Node): unknown => [networkNode(node), node.spec?.podCIDR, [...portsOfNode(node, defaultNetworkAccess)]];
+  return !sameContent(part(previous as Node), part(object as Node));
+}
+
 function balancerIPs(state: State): readonly string[] {
   return floatingIpsOf(state).filter((record) => record.phase === 'active' && !isVirtualIp(record)).map(({ metadata }) => metadata.name);
 }
@@ -49,8 +61,15 @@ function accessRules(state: State): AccessRules {
   const known = accessCache.get(nodes);
   if (known?.settings === settings) return known.rules;
   const access = networkAccessOf(state);
-  const portsInUse = new Map(nodes.filter((node) => owningPeer(node) !== null)
-    .map((node) => [internalAddress(node) ?? '', portsOfNode(node, access)]));
+  // Only Services with external addresses ask, so the ports are worked out then.
+  let byAddress: ReadonlyMap<string | null, Node> | undefined;
+  const portsInUse = {
+    get(address: string) {
+      byAddress ??= new Map(nodes.filter((node) => owningPeer(node) !== null).map((node) => [internalAddress(node), node]));
+      const node = byAddress.get(address);
+      return node && portsOfNode(node, access);
+    },
+  };
   const rules = { access, internalRanges: internalRanges(state), portsInUse };
   accessCache.set(nodes, { settings, rules });
   return rules;
@@ -60,12 +79,19 @@ function accessRules(state: State): AccessRules {
 const nodesCache = new WeakMap<readonly Node[], readonly NetworkNode[]>();
 
 function networkNodes(nodes: readonly Node[]): readonly NetworkNode[] {
-  const result = nodesCache.get(nodes) ?? nodes.flatMap((node) => networkNode(node) ?? []);
+  const result = nodesCache.get(nodes) ?? nodes.map(networkNode).filter((node) => node !== null);
   nodesCache.set(nodes, result);
   return result;
 }
 
+const nodeCache = new WeakMap<Node, NetworkNode | null>();
+
 function networkNode(node: Node): NetworkNode | null {
+  if (!nodeCache.has(node)) nodeCache.set(node, describeNode(node));
+  return nodeCache.get(node) ?? null;
+}
+
+function describeNode(node: Node): NetworkNode | null {
   const address = internalAddress(node);
   if (address === null || owningPeer(node) === null) return null;
   const lans = lansOf(node);

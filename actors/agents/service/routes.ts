@@ -31,7 +31,9 @@ interface Made {
   readonly of: readonly EndpointSlice[];
   /** For each port of the Service. */
   readonly candidates: readonly (readonly Candidate[])[];
-  /** The routes of any node that reaches all others, unless the Service prefers nearby endpoints. */
+  /** The nodes of the candidates, or their addresses if they name none. */
+  readonly hosts: ReadonlySet<string>;
+  /** The routes of any node that reaches all of these, unless the Service prefers nearby endpoints. */
   shared?: readonly Route[];
 }
 
@@ -43,14 +45,20 @@ export function routesOf(state: State, key: ObjectKey, from: Viewpoint = noNode)
   const slices = slicesOfService(state, service);
   let known = made.get(service);
   if (known?.of.length !== slices.length || known.of.some((slice, at) => slice !== slices[at])) {
-    known = { of: slices, candidates: ports.map((port) => candidatesOf(port, slices)) };
+    const candidates = ports.map((port) => candidatesOf(port, slices));
+    known = { of: slices, candidates, hosts: new Set(candidates.flat().map(({ backend }) => backend.node ?? backend.ip)) };
     made.set(service, known);
   }
   const { candidates } = known;
   const build = (): readonly Route[] => ports.map((port, at) => routeOf(service, port, candidates[at] ?? [], from));
-  const dependsOnNode = from.down.size > 0 || trafficDistribution !== undefined
+  const dependsOnNode = hasAny(known.hosts, from.down) || trafficDistribution !== undefined
     || internalTrafficPolicy === 'Local' || externalTrafficPolicy === 'Local';
   return dependsOnNode ? build() : known.shared ??= build();
+}
+
+function hasAny(hosts: ReadonlySet<string>, down: Viewpoint['down']): boolean {
+  const [fewer, more] = hosts.size < down.size ? [hosts, down] : [down, hosts];
+  return [...fewer.keys()].some((host) => more.has(host));
 }
 
 const portLabel = ({ name = '', port }: ServicePort): string => (name === '' ? String(port) : name);

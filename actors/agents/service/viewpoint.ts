@@ -1,13 +1,14 @@
 // What makes one node's routes differ from another's: its name, its zone, and the nodes that it can't reach.
 
-import { objectKey, peerId } from '../../../cluster/ids.ts';
+import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { checksIn } from '../../../cluster/objects/node-checks.ts';
-import { internalAddress, owningPeer, zoneLabel } from '../../../cluster/objects/node-network.ts';
+import { internalAddress, zoneLabel } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { nodesOfPeer } from '../../../cluster/state/node-index.ts';
+import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Reachability } from '../agent.ts';
 
@@ -40,13 +41,13 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
 
   function downNodes(): ReadonlyMap<string, Liveness> {
     const down = new Map<string, Liveness>();
-    const unreachable = new Set(paths?.unreachable());
-    if (downPeers.size === 0 && lostPeers.size === 0 && unreachable.size === 0) return down;
-    for (const node of list<Node>(services.state(), resources.nodes)) {
-      const peer = owningPeer(node);
-      const status = unreachable.has(node.metadata.name) ? 'dead' : peer === null ? undefined : downPeers.get(peerId(peer));
-      if (status !== undefined) down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
-      else if (peer !== null && lostPeers.has(peerId(peer))) down.set(internalAddress(node) ?? '', 'suspect');
+    const state = services.state();
+    const mark = (node: Node, status: Liveness): unknown => down.set(node.metadata.name, status).set(internalAddress(node) ?? '', status);
+    for (const peer of lostPeers) for (const node of nodesOfPeer(state, peer)) down.set(internalAddress(node) ?? '', 'suspect');
+    for (const [peer, status] of downPeers) for (const node of nodesOfPeer(state, peer)) mark(node, status);
+    for (const unreachable of paths?.unreachable() ?? []) {
+      const node = get<Node>(state, objectKey(resources.nodes, '', unreachable));
+      if (node !== null) mark(node, 'dead');
     }
     return down;
   }

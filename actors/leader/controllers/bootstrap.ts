@@ -1,9 +1,11 @@
 // What every Kubernetes cluster has before anyone has made anything: its namespaces, and the Service
-// `kubernetes`, behind which stand the API servers of all ready nodes: here, every peer.
+// `kubernetes`, behind which stand the API servers of a bounded number of ready nodes.
 // Source: Kubernetes, "Initial namespaces", and apiserver's kubernetesservice controller.
 // What always holds: what somebody deletes of it comes back.
 
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { zoneLabel } from '../../../cluster/objects/node-network.ts';
 import {
   createOp, deleteOp, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../cluster/objects/objects.ts';
@@ -105,10 +107,21 @@ function serverOf(node: Node): Server | null {
 const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceNameLabel] === serviceName
   && metadata.labels['endpointslice.kubernetes.io/managed-by'] === undefined;
 
+/** The oldest ready nodes of each zone in turn, so that a join rarely changes them and no zone's loss takes them all. */
+function listedNodes(state: State): readonly Node[] {
+  const ready = list<Node>(state, resources.nodes).filter((node) => serverOf(node) !== null);
+  if (ready.length <= podNetworkLimits.apiEndpointsMax) return ready;
+  const born = ({ metadata }: Node): string => metadata.creationTimestamp ?? '';
+  const byAge = ready.sort((a, b) => Number(born(a) > born(b)) - Number(born(a) < born(b)));
+  const zones = Map.groupBy(byAge, ({ metadata }) => metadata.labels?.[zoneLabel]).values();
+  return [...zones].flatMap((nodes) => nodes.slice(0, podNetworkLimits.apiEndpointsMax).map((node, turn) => ({ node, turn })))
+    .sort((a, b) => a.turn - b.turn).slice(0, podNetworkLimits.apiEndpointsMax).map(({ node }) => node);
+}
+
 /** One slice a port, for all endpoints of a slice share its ports; peers on one machine differ in theirs. */
 function sliceOps(state: State, birth: Birth): readonly Op[] {
   const byPort = new Map<number, Set<string>>();
-  for (const node of list<Node>(state, resources.nodes)) {
+  for (const node of listedNodes(state)) {
     const server = serverOf(node);
     if (server !== null) byPort.set(server.port, (byPort.get(server.port) ?? new Set()).add(server.address));
   }

@@ -16,6 +16,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
+import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
@@ -60,8 +61,7 @@ function concerned(state: State, { type, key, object, previous }: Change): reado
 export function countBudget(state: State, key: string, { nowWallMs }: ReconcileContext): Reconciliation {
   const budget = get<PodDisruptionBudget>(state, key as ObjectKey);
   if (budget === null) return nothing;
-  const pods = list<Pod>(state, resources.pods, budget.metadata.namespace ?? '')
-    .filter(({ metadata }) => matchesSelector(budget.spec?.selector, metadata.labels));
+  const pods = podsMatching(state, budget.metadata.namespace ?? '', budget.spec?.selector);
   const wanted = wantedOf(state, budget, pods);
   if (typeof wanted === 'string') return written(budget, failed(budget, wanted, nowWallMs), [{
     object: budget, type: 'Warning', reason: 'CalculateExpectedPodCountFailed',

@@ -3,9 +3,9 @@
 // Only what a write adds is checked, so stored Services stay writable.
 
 import { floatingIpSettingsError, inRanges } from '../../objects/floating-ip-settings.ts';
-import { contains, parseSubnet } from '../../objects/ipv4.ts';
+import { contains, formatSubnet } from '../../objects/ipv4.ts';
 import { networkAccessError } from '../../objects/network-access.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../objects/network-config.ts';
+import { networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges } from '../../objects/network-config.ts';
 import { internalAddress } from '../../objects/node-network.ts';
 import { reservedPorts } from '../../objects/node-ports.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
@@ -21,6 +21,7 @@ import { floatingIpSettingsOf, nodeAddresses } from '../../state/floating-ips.ts
 import { levelOf } from '../../state/level.ts';
 import { internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
 import { get, list } from '../../state/query.ts';
+import { contentsOf } from '../../state/state.ts';
 import type { State } from '../../state/state.ts';
 import { authorize } from '../access/authorize.ts';
 import { denied } from '../policy/attributes.ts';
@@ -128,8 +129,20 @@ function checkSettings(write: Admission): Problem | null {
     const error = value === (old as ConfigMap | null)?.data?.[key] ? null : networkAccessError(key, value);
     if (error !== null) return denied(write, error);
   }
-  const error = floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
+  const error = podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null)
+    ?? floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);
   return error === null ? null : denied(write, error);
+}
+
+function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
+  const text = settings.data?.['clusterCIDR'];
+  if (text === undefined || text === old?.data?.['clusterCIDR']) return null;
+  const ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
+  if (typeof ranges === 'string') return `clusterCIDR ${ranges}`;
+  if (ranges.length > 1 && levelOf(state) < featureLevels.nodeHealth) return `several pod ranges need feature level 3; ${finishUpgradeHint}`;
+  const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet), added = ranges.filter((range) => !known.includes(formatSubnet(range)));
+  const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) => added.some((range) => contains(range, ip)));
+  return hidden === undefined ? null : `clusterCIDR contains ${hidden[0]}, the address of node ${hidden[1]}; choose another range`;
 }
 
 function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
@@ -140,7 +153,7 @@ function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | n
   if (levelOf(state) < featureLevels.nodeHealth) return `floating addresses need feature level 3; ${finishUpgradeHint}`;
   const node = nodeAddresses(list<Node>(state, resources.nodes)).get(next.virtualIP ?? '');
   if (node !== undefined) return `virtualIP ${next.virtualIP} is an address of node ${node}; choose a free one`;
-  return floatingIpSettingsError(next, [...internalRanges(state), ...[parseSubnet(next.clusterCIDR)].filter((each) => each !== null)]);
+  return floatingIpSettingsError(next, [...internalRanges(state), ...podRanges(next.clusterCIDR)]);
 }
 
 /**

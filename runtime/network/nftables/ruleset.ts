@@ -47,13 +47,10 @@ const ranges = 'ipv4_addr; flags interval';
 
 export function ruleset(input: RulesetInput): readonly TableObject[] {
   const { subnet, nodes, routes, pods, access, senders = [], onLoopback } = input;
-  const subnets = nodes.flatMap((node) => node.subnet ?? []);
-  const reachable = nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? []));
+  const { sets, reachable } = nodeObjects(nodes);
   return [
     set('local-pods', ranges, rangeElements(subnet === null ? [] : [subnet])),
-    set('all-pods', ranges, rangeElements(subnets)),
-    set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
-    set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
+    ...sets,
     set('hairpin', 'ipv4_addr . ipv4_addr', bridgeAddresses(input).map((ip) => `${ip} . ${ip}`)),
     ...serviceObjects(routes),
     ...input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)],
@@ -65,6 +62,25 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...dnsStandbyObjects(subnet, reachable, onLoopback ? dnsServerPort : 53),
     ...dnsRedirectObjects(subnet),
   ];
+}
+
+interface NodeObjects { readonly sets: readonly TableObject[]; readonly reachable: readonly Subnet[] }
+
+/** A change of a pod or a Service leaves the nodes the same array. */
+const renderedNodes = new WeakMap<readonly NetworkNode[], NodeObjects>();
+
+function nodeObjects(nodes: readonly NetworkNode[]): NodeObjects {
+  const known = renderedNodes.get(nodes);
+  if (known !== undefined) return known;
+  const subnets = nodes.flatMap((node) => node.subnet ?? []);
+  const sets = [
+    set('all-pods', ranges, rangeElements(subnets)),
+    set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
+    set('nodes', 'ipv4_addr', nodes.map(({ address }) => address)),
+  ];
+  const rendered = { sets, reachable: nodes.flatMap((node) => (node.unreachable ? [] : node.subnet ?? [])) };
+  renderedNodes.set(nodes, rendered);
+  return rendered;
 }
 
 /** The peer's second table, of the bridge family. */

@@ -89,11 +89,10 @@ export function difference(table: string, before: readonly TableObject[], after:
     if (previous === undefined) declare.push(`add ${id(object)} { ${declaration} }`);
     if (content === null || sameContent(content, previous?.content)) continue;
     let added = content;
-    // A new interval may overlap an old one, so sets of intervals are rewritten as a whole.
-    if (previous?.content && kind !== 'chain' && !declaration.includes('interval')) {
-      const removed = without(previous.content, content).map((element) => element.split(' : ')[0]);
-      if (removed.length > 0) clear.push(`delete element ${table} ${name} { ${removed.join(', ')} }`);
-      added = without(content, previous.content);
+    const edit = previous?.content && kind !== 'chain' ? elementEdit(declaration, previous.content, content) : null;
+    if (edit !== null) {
+      if (edit.removed.length > 0) clear.push(`delete element ${table} ${name} { ${edit.removed.join(', ')} }`);
+      added = edit.added;
     } else if (previous !== undefined) {
       clear.push(`flush ${id(object)}`);
     }
@@ -102,6 +101,14 @@ export function difference(table: string, before: readonly TableObject[], after:
   }
   const gone = [...old.values()].map(id);
   return [...declare, ...clear, ...gone.map((each) => `flush ${each}`), ...fill, ...gone.map((each) => `delete ${each}`)];
+}
+
+/** Null if the set must be rewritten: nft refuses a new interval that overlaps one deleted in the same transaction. */
+function elementEdit(
+  declaration: string, before: readonly string[], after: readonly string[],
+): { readonly removed: readonly string[]; readonly added: readonly string[] } | null {
+  const removed = without(before, after).map((element) => element.split(' : ')[0] ?? ''), added = without(after, before);
+  return declaration.includes('interval') && removed.length > 0 && added.length > 0 ? null : { removed, added };
 }
 
 function without(elements: readonly string[], others: readonly string[]): readonly string[] {

@@ -1,15 +1,15 @@
 // Keeps the pod range apart from the networks that the host already uses.
 
-import { formatSubnet, overlaps, parseSubnet } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig } from '../../../cluster/objects/network-config.ts';
+import { formatSubnet, overlaps } from '../../../cluster/objects/ipv4.ts';
+import { defaultNetworkConfig, podRanges } from '../../../cluster/objects/network-config.ts';
 import { hashText } from '../../../cluster/random.ts';
 import type { HostRoute } from './host.ts';
 
-/** Describes a host network that overlaps the range, or returns null. */
+/** Describes a host network that overlaps one of the ranges, or returns null. */
 export function overlappingNetwork(cidr: string, routes: readonly HostRoute[]): string | null {
-  const range = parseSubnet(cidr);
+  const ranges = podRanges(cidr);
   // Wider routes are default routes, which VPNs split in halves.
-  const found = routes.find(({ to }) => range !== null && to.prefix >= 8 && overlaps(to, range));
+  const found = routes.find(({ to }) => to.prefix >= 8 && ranges.some((range) => overlaps(to, range)));
   return found === undefined ? null : `${formatSubnet(found.to)} on ${found.device}`;
 }
 

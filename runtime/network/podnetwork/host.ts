@@ -1,6 +1,7 @@
 // Reads the host's routes and network interfaces.
 
 import { existsSync, readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { endianness, networkInterfaces } from 'node:os';
 import { formatAddress, subnetAround } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
@@ -32,9 +33,24 @@ const routeTable = '/proc/net/route';
 
 /** The main IPv4 routing table. Needs no privileges, and is empty on systems other than Linux. */
 export function readRoutes(): readonly HostRoute[] {
-  if (!existsSync(routeTable)) return [];
+  return existsSync(routeTable) ? parseRoutes(readFileSync(routeTable, 'utf8')) : [];
+}
+
+/** With a route for each of thousands of nodes, the kernel takes too long to list them on the main thread. */
+export async function readRoutesInBackground(): Promise<readonly HostRoute[]> {
+  return parseRoutes(await readFile(routeTable, 'utf8'));
+}
+
+/** Ignores their order. */
+export function sameRoutes(a: readonly HostRoute[], b: readonly HostRoute[]): boolean {
+  const describe = ({ to, device, via, metric }: HostRoute): string => `${to.base}/${to.prefix} ${device} ${via} ${metric}`;
+  const known = new Set(a.map(describe));
+  return a.length === b.length && b.every((route) => known.has(describe(route)));
+}
+
+function parseRoutes(table: string): readonly HostRoute[] {
   const number = (hex = ''): number => Buffer.from(hex, 'hex')[`readUInt32${endianness()}`]();
-  return readFileSync(routeTable, 'utf8').trim().split('\n').slice(1).map((line) => {
+  return table.trim().split('\n').slice(1).map((line) => {
     const [device = '', destination, gateway, , , , metric, mask] = line.split(/\s+/);
     return {
       to: subnetAround(number(destination), Math.clz32(~number(mask))),

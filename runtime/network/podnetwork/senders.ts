@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { overlaps } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
-import { isForeignRoute, readRoutes } from './host.ts';
+import { isForeignRoute } from './host.ts';
 import type { HostRoute } from './host.ts';
 import type { KernelNames } from './names.ts';
 
@@ -16,11 +16,10 @@ export interface Sender {
   readonly macs: readonly string[];
 }
 
-/** Returns a function that reads the senders from the kernel's routes and ARP table. */
-export function trackSenders(names: KernelNames): (nodes: readonly NetworkNode[]) => readonly Sender[] {
+/** Returns a function that finds the senders in the host's routes and its ARP table. */
+export function trackSenders(names: KernelNames): (nodes: readonly NetworkNode[], routes: readonly HostRoute[]) => readonly Sender[] {
   let macs: ReadonlyMap<string, string> = new Map();
-  return (nodes) => {
-    const routes = readRoutes();
+  return (nodes, routes) => {
     macs = readMacs(new Set([...nodes.map(({ address }) => address), ...routes.flatMap(({ via }) => via ?? [])]), macs);
     return sendersOf(names, nodes, routes, macs);
   };

@@ -18,12 +18,14 @@ import { keepBridgeNetfilter } from '../podnetwork/bridge-netfilter.ts';
 import { releaseHostTraffic, removeAbandoned } from '../podnetwork/cleanup.ts';
 import { ensureConntrackSize } from '../podnetwork/conntrack-size.ts';
 import { allowForwarding, enableSysctl } from '../podnetwork/forwarding.ts';
-import { readLinks, readRoutes } from '../podnetwork/host.ts';
+import { readLinks, readRoutes, readRoutesInBackground, sameRoutes } from '../podnetwork/host.ts';
+import type { HostRoute } from '../podnetwork/host.ts';
 import type { KernelNames } from '../podnetwork/names.ts';
 import { ensureRoutes, ensureTunnel } from '../podnetwork/routes.ts';
 import { trackSenders } from '../podnetwork/senders.ts';
 import type { Sender } from '../podnetwork/senders.ts';
 import { topologyOf } from '../podnetwork/topology.ts';
+import type { Remote } from '../podnetwork/topology.ts';
 import { affectedFrontends, frontendsOf, sweepConntrack } from './conntrack-sweep.ts';
 import type { Frontends } from './conntrack-sweep.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
@@ -66,8 +68,14 @@ export class Kernel {
   #lans: readonly Lan[] | null = null;
   #hasTunnel = false;
   #senders: readonly Sender[] = [];
-  /** What the links were last set up from, and when. */
-  #linked = { inputs: '', atMs: 0 };
+  /** The host's routes as last read, with this peer's own changes since. */
+  #routes: readonly HostRoute[] = readRoutes();
+  /** What the links were last set up from. */
+  #linked: Wanted | null = null;
+  /** The nodes that have their routes and tunnel entries. Undefined after a failure. */
+  #remotes: readonly Remote[] | undefined;
+  #repairedAtMs = 0;
+  #checks = 0;
   #last: Promise<unknown> = Promise.resolve();
   #queued = false;
   #checkDue = false;
@@ -88,6 +96,10 @@ export class Kernel {
 
   get lans(): readonly Lan[] | null {
     return this.#lans;
+  }
+
+  get hostRoutes(): readonly HostRoute[] {
+    return this.#routes;
   }
 
   get bridge(): Bridge | null {
@@ -154,22 +166,44 @@ export class Kernel {
     }
     if (check && await this.#bridgeTable.wasFlushed()) this.#loaded = null;
     if (check && wanted.bridged) this.#keepBridgeNetfilter();
-    const { config, self, nodes } = wanted.plan;
-    const inputs = (): string => JSON.stringify([config, self, nodes, wanted.bridged, readRoutes()]);
-    const overdue = check && performance.now() - this.#linked.atMs >= podNetworkLimits.fullRepairIntervalMs;
-    if (flushed || overdue || inputs() !== this.#linked.inputs) {
-      await this.#step('read the host\'s interfaces', () => this.#syncLinks(wanted));
-      this.#linked = { inputs: inputs(), atMs: performance.now() };
-      this.#loaded = null;
-    }
-    if (check || this.#loaded === null) await this.#step('read the ARP table', async () => this.#syncSenders(wanted));
+    // The routes and the ARP table grow with the cluster, so a large one reads them less often.
+    const stretch = Math.max(1, Math.ceil(wanted.plan.nodes.length / podNetworkLimits.nodesPerCheck));
+    const inspect = check && ++this.#checks % stretch === 0;
+    const overdue = check && performance.now() - this.#repairedAtMs >= stretch * podNetworkLimits.fullRepairIntervalMs;
+    const linked = this.#linked, own = ({ plan, bridged }: Wanted): unknown => [plan.config, plan.self, bridged];
+    const nodesChanged = wanted.plan.nodes !== linked?.plan.nodes;
+    const isDue = flushed || overdue || linked === null || !sameContent(own(wanted), own(linked))
+      || (nodesChanged && this.#remotes === undefined);
+    const routesChanged = (inspect || isDue) && await this.#readRoutes(), repair = isDue || routesChanged;
+    if (repair || nodesChanged) await this.#relink(wanted, repair);
+    if (inspect || this.#loaded === null) await this.#step('read the ARP table', async () => this.#syncSenders(wanted));
     if (this.#loaded !== wanted) await this.#step(loadRules, () => this.#syncRules(wanted));
     if (overdue) await this.#step('size the connection table', async () => this.#sizeConntrack());
   }
 
+  /** Returns whether the routes differ from what was known. */
+  async #readRoutes(): Promise<boolean> {
+    const known = this.#routes;
+    await this.#step('read the host\'s routes', async () => { this.#routes = await readRoutesInBackground(); });
+    return !sameRoutes(known, this.#routes);
+  }
+
+  /** Unless it is a repair, only other nodes have changed, and only the difference is written. */
+  async #relink(wanted: Wanted, repair: boolean): Promise<void> {
+    const before = repair ? undefined : this.#remotes;
+    this.#remotes = undefined;
+    await this.#step('read the host\'s interfaces', () => this.#syncLinks(wanted, before));
+    this.#linked = wanted;
+    this.#loaded = null;
+    if (!repair) return;
+    await this.#readRoutes();
+    this.#repairedAtMs = performance.now();
+  }
+
   #syncSenders({ plan }: Wanted): void {
-    const senders = this.#readSenders(plan.nodes);
-    if (!sameContent(senders, this.#senders)) this.#loaded = null;
+    const senders = this.#readSenders(plan.nodes, this.#routes);
+    if (sameContent(senders, this.#senders)) return;
+    this.#loaded = null;
     this.#senders = senders;
   }
 
@@ -178,19 +212,25 @@ export class Kernel {
     if (warning !== null) this.#options.warn(warning);
   }
 
-  async #syncLinks({ plan, bridged }: Wanted): Promise<void> {
+  /** `before` are the nodes that the kernel is known to route to. Without them, its tables are compared in full. */
+  async #syncLinks({ plan, bridged }: Wanted, before?: readonly Remote[]): Promise<void> {
     const { names, onLoopback, onGateway, warn } = this.#options;
     if (plan.self === null || (onLoopback && !bridged)) return;
     const links = await readLinks();
-    const topology = topologyOf(plan, links, readRoutes());
+    const topology = topologyOf(plan, links, this.#routes);
     const { subnet, mtu, remotes } = topology;
     this.#lans = topology.lans;
     for (const warning of topology.warnings) warn(warning);
     await this.#step('allow forwarding', () => allowForwarding(names));
     this.#hasTunnel = subnet !== null && remotes.some(({ device }) => device === null);
-    await this.#step('set up VXLAN', () => ensureTunnel(names.tunnel, topology, links));
+    const tunnelled = await this.#step('set up VXLAN', async () => {
+      if (await ensureTunnel(names.tunnel, topology, links, before)) await this.#readRoutes();
+    });
     const routable = remotes.filter(({ device }) => device !== null || this.#hasTunnel);
-    await this.#step('route to other nodes', () => ensureRoutes(names, routable));
+    const routed = await this.#step('route to other nodes', async () => {
+      this.#routes = await ensureRoutes(names, routable, this.#routes);
+    });
+    if (tunnelled && routed) this.#remotes = remotes;
     if (!bridged || subnet === null) return;
     await this.#step(setUpBridge, async () => {
       const bridge = { name: names.bridge, subnet, mtu };
@@ -221,14 +261,17 @@ export class Kernel {
     });
   }
 
-  async #step(what: string, work: () => Promise<void>): Promise<void> {
+  /** Returns whether the step succeeded. */
+  async #step(what: string, work: () => Promise<void>): Promise<boolean> {
     try {
       await work();
       this.#failures.delete(what);
+      return true;
     } catch (error) {
       const message = `can't ${what}: ${error instanceof Error ? error.message : String(error)}`;
       this.#failures.set(what, message);
       this.#options.warn(message);
+      return false;
     }
   }
 }

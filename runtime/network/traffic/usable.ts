@@ -21,33 +21,36 @@ export interface Surroundings {
 }
 
 /** The last result for each route, with a hash of the surroundings for which it holds. */
-const checked = new WeakMap<Route, { readonly context: string; readonly usable: Route | null }>();
+const checked = new WeakMap<Route, {
+  readonly context: string; readonly nodes: readonly NetworkNode[] | null; readonly usable: Route | null;
+}>();
 
 /** The result for a route is the same object as long as its content is the same. */
 export function usableRoutes(routes: readonly Route[], around: Surroundings): readonly Route[] {
   const { hostIP, nodes, dockerSubnet, warn } = around;
-  const nodeAddresses = new Set([hostIP, ...nodes.map(({ address }) => address)]);
-  const elsewhere = nodes.filter(({ address }) => address !== hostIP && !isLoopback(address));
-  const remoteNodes = new Set(elsewhere.map(({ name }) => name));
+  const { nodeAddresses, remoteNodes, gateway } = summarize(nodes, hostIP);
+  /** Whether the result for the current route depends on the other nodes. Few do. */
+  let usesNodes = false;
 
   function isReachable({ name }: Route, backend: Backend): boolean {
     if (!isEndpoint(backend)) return false;
     const { ip, node = '' } = backend;
-    if (!remoteNodes.has(node) || dockerSubnet === undefined || !contains(dockerSubnet, ip)) return true;
-    if (nodeAddresses.has(ip)) return true;
+    if (dockerSubnet === undefined || !contains(dockerSubnet, ip)) return true;
+    usesNodes = true;
+    if (!remoteNodes.has(node) || nodeAddresses.has(ip)) return true;
     warn(`Service ${name} skips its pods on node ${node}, which are on that host's Docker bridge; `
       + 'restart them to move them to the pod network');
     return false;
   }
 
   // A connection is redirected only once, so a Service that leads to cluster DNS must name the server's own port.
-  const ownSubnet = nodes.find(({ address }) => address === hostIP)?.subnet, gateway = ownSubnet && firstAddress(ownSubnet);
   const redirected = (backend: Backend): Backend =>
     (backend.port === 53 && backend.ip === gateway ? { ...backend, port: dnsServerPort } : backend);
 
   function mayRedirect(route: Route, { ip }: ExternalAddress): boolean {
     // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
     if (!isIpv4(ip) || route.backends.some((backend) => backend.ip === ip && backend.port === route.port)) return false;
+    usesNodes = true;
     return !nodeAddresses.has(ip) || !isReserved(around, route.protocol, route.port, `Service ${route.name}`);
   }
 
@@ -63,14 +66,38 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     };
   }
 
-  const context = shortHash(JSON.stringify([hostIP, nodes, dockerSubnet, around.reservedPorts]));
+  const context = shortHash(JSON.stringify([hostIP, gateway, dockerSubnet, around.reservedPorts]));
   return routes.map((route) => {
     const known = checked.get(route);
-    if (known?.context === context) return known.usable;
+    if (known?.context === context && (known.nodes ?? nodes) === nodes) return known.usable;
+    usesNodes = false;
     const fresh = usablePart(route), usable = known && sameContent(known.usable, fresh) ? known.usable : fresh;
-    checked.set(route, { context, usable });
+    checked.set(route, { context, usable, nodes: usesNodes ? nodes : null });
     return usable;
   }).filter((route) => route !== null);
+}
+
+interface NodeSummary {
+  readonly hostIP: string;
+  readonly nodeAddresses: ReadonlySet<string>;
+  readonly remoteNodes: ReadonlySet<string>;
+  readonly gateway: string | null;
+}
+
+const summaries = new WeakMap<readonly NetworkNode[], NodeSummary>();
+
+function summarize(nodes: readonly NetworkNode[], hostIP: string): NodeSummary {
+  const known = summaries.get(nodes);
+  if (known?.hostIP === hostIP) return known;
+  const elsewhere = nodes.filter(({ address }) => address !== hostIP && !isLoopback(address));
+  const ownSubnet = nodes.find(({ address }) => address === hostIP)?.subnet;
+  const summary = {
+    hostIP, gateway: ownSubnet ? firstAddress(ownSubnet) : null,
+    nodeAddresses: new Set([hostIP, ...nodes.map(({ address }) => address)]),
+    remoteNodes: new Set(elsewhere.map(({ name }) => name)),
+  };
+  summaries.set(nodes, summary);
+  return summary;
 }
 
 function isWellFormed({ clusterIP, protocol, port, nodePort, affinitySeconds = 1 }: Route): boolean {

@@ -19,6 +19,7 @@ import type { Endpoint, EndpointSlice, Pod, Service } from '../../../../cluster/
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
+import { podsMatching, refreshPodLabels } from '../../../../cluster/state/pods-by-label.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -49,8 +50,7 @@ export function reconcileSlices(state: State, key: string, context: ReconcileCon
   // Without a selector the slices are somebody else's; a deleted Service's are collected by their owner.
   if (service === null || !isSelecting(service) || isTerminatingService(service)) return nothing;
   const namespace = service.metadata.namespace ?? '';
-  const pods = list<Pod>(state, resources.pods, namespace)
-    .filter((pod) => matchesLabels(service.spec.selector, pod.metadata.labels) && isEndpoint(pod));
+  const pods = podsMatching(state, namespace, { matchLabels: service.spec.selector ?? {} }).filter(isEndpoint);
   const slices = slicesNaming(state, namespace, service.metadata.name)
     .filter(({ metadata }) => metadata.labels?.[managedByLabel] === managedBy && metadata.deletionTimestamp === undefined);
   const ops = planSlices(service, groupByPorts(state, service, pods), slices, context);
@@ -75,6 +75,7 @@ function servicesOf(state: State, { key, object, previous }: Change): readonly s
     return moved ? [...endpointSliceController.allKeys(state)] : [];
   }
   if (resource !== resources.pods) return [];
+  refreshPodLabels(state);
   if (!isEndpoint(object as Pod) && (previous === null || !isEndpoint(previous as Pod))) return [];
   return list<Service>(state, resources.services, namespace)
     .filter(({ spec }) => matchesLabels(spec.selector, object.metadata.labels)

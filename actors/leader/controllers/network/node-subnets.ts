@@ -1,4 +1,4 @@
-// Gives each node a subnet of the cluster's pod range, as Node.spec.podCIDR.
+// Gives each node a subnet of the cluster's pod ranges, as Node.spec.podCIDR, or taints it if none is left.
 //
 // All nodes share one key, so one command is in flight at a time. A command that timed out may still be applied,
 // but its retry starts with the same node at the same version, so only one of the two can succeed.
@@ -8,16 +8,20 @@ import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../../cluster/objects/ipv4.ts';
 import {
-  defaultNetworkConfig, networkConfigKey, networkConfigObject, parseClusterCidr, parseNetworkConfig,
+  defaultNetworkConfig, networkConfigKey, networkConfigObject, parseClusterCidrs, parseNetworkConfig,
 } from '../../../../cluster/objects/network-config.ts';
-import { owningPeer, podSubnet } from '../../../../cluster/objects/node-network.ts';
+import { lacksSubnetTaint, owningPeer, podSubnet } from '../../../../cluster/objects/node-network.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
+import { featureLevels } from '../../../../cluster/release.ts';
+import { levelOf } from '../../../../cluster/state/level.ts';
+import { subnetShortage } from '../../../../cluster/state/network-settings.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import type { Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
-import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 
 const theKey = 'node-subnets/cluster';
 
@@ -26,7 +30,7 @@ export const nodeSubnetsController: ControllerDefinition = {
   component: 'node-ipam-controller',
   keysOf(_, { type, key, object }) {
     const isNode = splitKey(key).resource === resources.nodes;
-    const matters = isNode ? type === 'DELETED' || needsSubnet(object as Node) : key === networkConfigKey;
+    const matters = isNode ? type === 'DELETED' || needsSubnet(object as Node) || isTainted(object as Node) : key === networkConfigKey;
     return matters ? [theKey] : [];
   },
   allKeys: () => [theKey],
@@ -42,21 +46,40 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
   const nodes = list<Node>(state, resources.nodes);
   const taken = nodes.flatMap((node) => podSubnet(node) ?? []);
   if (config === null) return restoreConfig(nodes, context);
-  const range = parseClusterCidr(config.clusterCIDR, contentsOf(state).serviceCidr);
-  // A node without a subnet reports it in the events of its pods.
-  if (typeof range === 'string') return nothing;
-  const waiting = nodes.filter(needsSubnet)
-    .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion))
-    .slice(0, podNetworkLimits.subnetsPerCommandMax);
-  const free = freeSubnets(range, taken);
-  const ops = waiting.flatMap((node) => {
+  const ranges = parseClusterCidrs(config.clusterCIDR, contentsOf(state).serviceCidr);
+  const free = freeSubnets(typeof ranges === 'string' ? [] : ranges, taken);
+  const waiting = nodes.filter(needsSubnet).sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
+  const ops: Op[] = [], notes: Note[] = [];
+  const update = (node: Node, spec: NonNullable<Node['spec']>): unknown => ops.push(updateOp(resources.nodes, node, { ...node, spec }));
+  for (const node of waiting) {
+    if (ops.length === podNetworkLimits.subnetsPerCommandMax) break;
     const { value: subnet } = free.next();
-    if (subnet === undefined) return [];
-    const podCIDR = formatSubnet(subnet);
-    const spec = { ...node.spec, podCIDR, podCIDRs: [podCIDR] };
-    return [updateOp(resources.nodes, node, { ...node, spec })];
-  });
-  return ops.length === 0 ? nothing : { steps: [{ ops }] };
+    if (subnet !== undefined) {
+      const podCIDR = formatSubnet(subnet);
+      const spec = { ...withoutTaint(node), podCIDR, podCIDRs: [podCIDR] };
+      update(node, spec);
+    } else if (needsTaint(state, node)) {
+      update(node, { ...node.spec, taints: [...node.spec?.taints ?? [], { key: lacksSubnetTaint, effect: 'NoSchedule' }] });
+      notes.push({ object: node, type: 'Warning', reason: 'CIDRNotAvailable', message: `No pod subnet is left for this node. ${subnetShortage(state)}` });
+    }
+  }
+  // Someone has given it a subnet by hand.
+  if (ops.length === 0) for (const node of nodes.filter(hasStaleTaint).slice(0, podNetworkLimits.subnetsPerCommandMax)) update(node, withoutTaint(node));
+  return ops.length === 0 ? nothing : { steps: [{ ops, notes }] };
+}
+
+const isTainted = ({ spec }: Node): boolean => spec?.taints?.some(({ key }) => key === lacksSubnetTaint) === true;
+const hasStaleTaint = (node: Node): boolean => isTainted(node) && !needsSubnet(node);
+
+/** Host processes need no subnet. A leader of an earlier release would never remove the taint. */
+function needsTaint(state: State, node: Node): boolean {
+  const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
+  return !runsProcesses && !isTainted(node) && levelOf(state) >= featureLevels.nodeHealth;
+}
+
+function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullable<Node['spec']> {
+  const others = taints.filter(({ key }) => key !== lacksSubnetTaint);
+  return others.length === 0 ? spec : { ...spec, taints: others };
 }
 
 /** Someone deleted the settings of a working pod network. Without them, new nodes would get no subnet. */
@@ -68,13 +91,16 @@ function restoreConfig(nodes: readonly Node[], { newUid, nowWallMs }: ReconcileC
   return { steps: [{ ops: [createOp(resource, newborn(object, { uid: newUid(), nowWallMs }))] }] };
 }
 
-/** Starts after the highest subnet in use and wraps around, so that gaps left by removed nodes are filled last. */
-function* freeSubnets(range: Subnet, all: readonly Subnet[]): Generator<Subnet, undefined> {
+/** In each range, starts after the highest subnet in use and wraps around, so that gaps left by removed nodes are filled last. */
+function* freeSubnets(ranges: readonly Subnet[], all: readonly Subnet[]): Generator<Subnet, undefined> {
   const { prefix, size } = subnetAround(0, podNetworkLimits.nodeSubnetPrefix);
-  const taken = all.filter((subnet) => overlaps(subnet, range));
-  const start = Math.max(0, ...taken.map(({ base }) => base - range.base));
-  for (let offset = 0; offset < range.size; offset += size) {
-    const candidate = subnetAround(range.base + ((start + offset) % range.size), prefix);
-    if (!taken.some((subnet) => overlaps(subnet, candidate))) yield candidate;
+  const taken = new Set<number>();
+  for (const subnet of all) for (let at = 0; at < subnet.size; at += size) taken.add(subnetAround(subnet.base + at, prefix).base);
+  for (const range of ranges) {
+    const start = all.reduce((highest, subnet) => (overlaps(subnet, range) ? Math.max(highest, subnet.base - range.base) : highest), 0);
+    for (let offset = 0; offset < range.size; offset += size) {
+      const candidate = subnetAround(range.base + ((start + offset) % range.size), prefix);
+      if (!taken.has(candidate.base)) yield candidate;
+    }
   }
 }

@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { parseSubnet } from '../../../../cluster/objects/ipv4.ts';
+import { defaultNetworkAccess } from '../../../../cluster/objects/network-access.ts';
 import { ruleset } from '../../../../runtime/network/nftables/ruleset.ts';
 import { difference } from '../../../../runtime/network/nftables/table.ts';
 import { usableRoutes } from '../../../../runtime/network/traffic/usable.ts';
@@ -53,6 +55,22 @@ test('a new node adds its address, and no Service is rendered again', () => {
   assert.equal(commandsFor(three, nodes), ['add element t nodes { 10.0.0.2 }']);
   const [before, after] = [[], nodes].map((each) => tableOf(three, each).find(({ name }) => name.startsWith('svc-')));
   assert.is(after, before);
+});
+
+test('a join adds only elements, however many nodes there are', () => {
+  const node = (n) => ({ name: `n${n}`, address: `10.0.0.${n}`, subnet: parseSubnet(`10.244.${n}.0/24`) });
+  function table(...numbers) {
+    const nodes = numbers.map(node), mac = (n) => `02:00:00:00:00:0${n}`;
+    const senders = nodes.map(({ address, subnet }, at) => ({ subnet, nextHop: { address, mac: mac(numbers[at]) }, macs: [mac(numbers[at])] }));
+    return ruleset({ bridge: 'b', subnet: null, nodes, senders, access: defaultNetworkAccess, routes: [], pods: [] });
+  }
+  assert.equal(difference('t', table(1, 2, 4), table(1, 2, 3, 4)).map((command) => command.replace('add element t ', '')), [
+    'all-pods { 10.244.3.0/24 }', 'gateways { 10.244.3.1 }', 'nodes { 10.0.0.3 }', 'next-hops { 10.0.0.3 }',
+    'checked-hops { 10.0.0.3 }', 'hop-macs { 10.0.0.3 . 02:00:00:00:00:03 }', 'checked-subnets-24 { 10.244.3.0 }',
+    'subnet-macs-24 { 10.244.3.0 . 02:00:00:00:00:03 }',
+  ]);
+  assert.ok(difference('t', table(1, 2), table(1)).every((command) => command.startsWith('delete element')));
+  assert.ok(difference('t', table(1, 2), table(1, 3)).includes('flush set t all-pods'));
 });
 
 test.run();

@@ -4,13 +4,17 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
 import { routesFor } from '../../../../../actors/agents/service/routes.ts';
+import { subnetProblems } from '../../../../../actors/replication/subnet-problems.ts';
 import { formatSubnet } from '../../../../../cluster/objects/ipv4.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
+import { featureLevels } from '../../../../../cluster/release.ts';
 import { list } from '../../../../../cluster/state/query.ts';
+import { contentsOf } from '../../../../../cluster/state/state.ts';
 import { addNode, create, createWorld, patch, remove } from '../leader-world.ts';
 
-function cluster(clusterCIDR = '10.244.0.0/16') {
+function cluster(clusterCIDR = '10.244.0.0/16', level = featureLevels.initial) {
   const world = createWorld();
+  Object.assign(contentsOf(world.state), { level });
   world.lead();
   for (const n of [1, 2, 3]) addNode(world, n, { labels: `topology.kubernetes.io/zone:${n < 3 ? 'a' : 'b'}` });
   world.run(500);
@@ -57,6 +61,31 @@ test('a node waits while the range is full, and gets a subnet when one is freed 
   assert.equal(subnets(world), ['10.244.1.0/24', '10.244.0.0/24', undefined]);
   change(world, 'configmaps', 'shoal-network', { data: { clusterCIDR: '10.244.0.0/22' } }, 'kube-system');
   assert.equal(subnets(world), ['10.244.1.0/24', '10.244.0.0/24', '10.244.2.0/24']);
+});
+
+test('a cluster that is out of subnets says so, keeps pods off the node, and takes a further range', () => {
+  const world = cluster('10.244.0.0/23', featureLevels.nodeHealth), third = () => list(world.state, resources.nodes)[2].spec;
+  assert.equal(third().taints, [{ key: 'shoal.dev/no-pod-subnet', effect: 'NoSchedule' }]);
+  assert.match(subnetProblems(world.state)[0].message, 'No pod subnet is left for peer-3. Every subnet of 10.244.0.0/23 is taken. Append');
+  assert.ok(list(world.state, resources.events).some(({ reason }) => reason === 'CIDRNotAvailable'));
+  change(world, 'configmaps', 'shoal-network', { data: { clusterCIDR: '10.244.0.0/23, 172.20.0.0/16' } }, 'kube-system');
+  assert.equal(subnets(world), ['10.244.0.0/24', '10.244.1.0/24', '172.20.0.0/24']);
+  assert.equal([third().taints, subnetProblems(world.state)], [undefined, []]);
+});
+
+test('the Service kubernetes lists 16 nodes from all zones, and a join leaves it alone', () => {
+  const world = cluster(), slices = () => list(world.state, resources.endpointSlices, 'default');
+  const join = (n, zone) => {
+    addNode(world, n, { labels: `topology.kubernetes.io/zone:${zone}` });
+    world.run(1_000);
+  };
+  for (let n = 4; n <= 20; n += 1) join(n, 'a');
+  const before = slices();
+  join(21, 'a');
+  assert.is(slices(), before);
+  join(22, 'c');
+  const listed = slices().flatMap(({ endpoints }) => endpoints.flatMap(({ addresses }) => addresses));
+  assert.equal([listed.length, listed.includes('10.0.0.3'), listed.includes('10.0.0.22')], [16, true, true]);
 });
 
 test('deleted network settings are restored from the subnets in use', () => {

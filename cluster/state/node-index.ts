@@ -1,0 +1,44 @@
+// Finds a Node by its peer or by the address of one of its pods, without scanning the Nodes.
+
+import { parseAddress, subnetAround } from '../objects/ipv4.ts';
+import { owningPeer, podSubnet } from '../objects/node-network.ts';
+import { resources } from '../objects/objects.ts';
+import type { Node } from '../objects/types.ts';
+import { list } from './query.ts';
+import type { State } from './state.ts';
+
+/** Built by the first lookup after a Node changes. Simulated peers share the list, and so the indexes. */
+const byPeer = new WeakMap<readonly Node[], ReadonlyMap<string | null, readonly Node[]>>();
+const bySubnet = new WeakMap<readonly Node[], ReadonlyMap<number, ReadonlyMap<number, Node>>>();
+
+/** Usually one. */
+export function nodesOfPeer(state: State, peer: string): readonly Node[] {
+  const nodes = list<Node>(state, resources.nodes), index = byPeer.get(nodes) ?? Map.groupBy(nodes, owningPeer);
+  byPeer.set(nodes, index);
+  return index.get(peer) ?? [];
+}
+
+/** The node whose pod subnet contains the address. */
+export function nodeOfPodAddress(state: State, ip: string): Node | null {
+  const address = parseAddress(ip);
+  if (address === null) return null;
+  const nodes = list<Node>(state, resources.nodes), index = bySubnet.get(nodes) ?? indexSubnets(nodes);
+  bySubnet.set(nodes, index);
+  for (const [prefix, byBase] of index) {
+    const node = byBase.get(subnetAround(address, prefix).base);
+    if (node !== undefined) return node;
+  }
+  return null;
+}
+
+/** By prefix length, then by first address. */
+function indexSubnets(nodes: readonly Node[]): ReadonlyMap<number, ReadonlyMap<number, Node>> {
+  const index = new Map<number, Map<number, Node>>();
+  for (const node of nodes) {
+    const subnet = podSubnet(node);
+    if (subnet === null) continue;
+    const byBase = index.get(subnet.prefix) ?? new Map<number, Node>();
+    if (!byBase.has(subnet.base)) index.set(subnet.prefix, byBase.set(subnet.base, node));
+  }
+  return index;
+}
