@@ -15,9 +15,9 @@ export async function awaitRedundancy(client: Pick<Client, 'json'>, timeoutMs = 
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
-    if (status !== null && status.survives >= possibleWith(status)) return describe(status);
+    if (status !== null && status.survives >= possibleWith(status)) return describeRedundancy(status);
     if (performance.now() >= deadlineMs) {
-      const known = status === null ? 'The peer does not answer.' : describe(status);
+      const known = status === null ? 'The peer does not answer.' : describeRedundancy(status);
       return `${known} Run \`shoal status\` to see why.`;
     }
     await sleep(pollMs);
@@ -29,7 +29,7 @@ function possibleWith({ members }: PeerStatus): number {
   return voters - quorum(voters);
 }
 
-function describe({ survives, members }: PeerStatus): string {
+export function describeRedundancy({ survives, members }: Pick<PeerStatus, 'survives' | 'members'>): string {
   if (survives > 0) return `The cluster survives the failure of any ${survives === 1 ? 'one node' : `${survives} nodes`}.`;
   const missing = 3 - members.length;
   return `The cluster does not survive a failure yet${missing > 0 ? `: that takes three nodes, so add ${missing} more` : ''}.`;

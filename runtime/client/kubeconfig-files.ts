@@ -1,5 +1,6 @@
 // Finds kubeconfig files and merges them as kubectl does: the first file to define a name wins.
 
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -31,6 +32,8 @@ export interface Context { readonly name: string; readonly cluster: Entry; reado
 
 export interface MergedKubeconfig {
   readonly clusters: readonly Entry[];
+  readonly users: readonly Entry[];
+  readonly currentContext: string | undefined;
   /** Those whose cluster is defined. */
   readonly contexts: readonly Context[];
   /** The current context by default. Throws an error that says what is missing. */
@@ -64,7 +67,7 @@ export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
     return found;
   }
 
-  return { clusters, contexts, context };
+  return { clusters, users, currentContext: current, contexts, context };
 }
 
 /** An empty file defines nothing, as for kubectl. */
@@ -76,7 +79,7 @@ function readConfig(path: string): unknown {
   return config;
 }
 
-export function findKubeconfigs({ kubeconfig, dir, orKubectl }: KubeconfigFlags): [string, ...string[]] {
+export function findKubeconfigs({ kubeconfig, dir, context, orKubectl }: KubeconfigFlags): [string, ...string[]] {
   if (kubeconfig !== undefined) return [kubeconfig];
   if (dir !== undefined) {
     if (existsSync(join(dir, 'kubeconfig'))) return [join(dir, 'kubeconfig')];
@@ -84,10 +87,26 @@ export function findKubeconfigs({ kubeconfig, dir, orKubectl }: KubeconfigFlags)
   }
   // If none of the named files exists, the defaults would lead to another cluster.
   const named = (process.env['KUBECONFIG'] ?? '').split(delimiter).filter((path) => path !== '');
-  const defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...orKubectl ? [join(homedir(), '.kube', 'config')] : []];
+  const kubectls = join(homedir(), '.kube', 'config'), defaults = ['.shoal/kubeconfig', join(defaultDir(), 'kubeconfig'), ...orKubectl ? [kubectls] : []];
   const candidates = named.length > 0 ? named : defaults;
   const [first, ...rest] = candidates.filter((path) => existsSync(path));
   if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
+  if (named.length === 0 && leadsToShoal(kubectls, context)) return [kubectls];
   throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
     : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
+}
+
+/** As after `shoal add`. A context of any other cluster is none of Shoal's business. */
+function leadsToShoal(path: string, name: string | undefined): boolean {
+  if (!existsSync(path)) return false;
+  const { contexts, currentContext } = readKubeconfig([path]), context = contexts.find((each) => each.name === (name ?? currentContext));
+  return isShoalAuthority(textAt(context?.cluster.fields, 'certificate-authority-data'));
+}
+
+export function isShoalAuthority(base64: string): boolean {
+  try {
+    return new X509Certificate(Buffer.from(base64, 'base64')).subject.split('\n').includes('CN=shoal-ca');
+  } catch {
+    return false;
+  }
 }

@@ -1,6 +1,5 @@
 // Finds the API servers and credentials that a kubeconfig, or a pod's service account, provides.
 
-import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, resolve } from 'node:path';
@@ -8,7 +7,7 @@ import { at, fieldsOf, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { readTextFile } from '../host/text-file.ts';
 import { createExecPlugin } from './exec-plugin.ts';
 import type { ExecPlugin } from './exec-plugin.ts';
-import { findKubeconfigs, readKubeconfig } from './kubeconfig-files.ts';
+import { findKubeconfigs, isShoalAuthority, readKubeconfig } from './kubeconfig-files.ts';
 import type { Context, Entry, KubeconfigFlags } from './kubeconfig-files.ts';
 import { isProxyUrl, proxyFromEnvironment } from './proxy.ts';
 
@@ -79,14 +78,6 @@ function isSameCluster(context: Context, other: Context): boolean {
   const [authority = '', theirs] = [context, other].map(({ cluster }) => textAt(cluster.fields, 'certificate-authority-data'));
   if (authority === '' || authority !== theirs) return false;
   return isShoalAuthority(authority) || (other.user === context.user && textAt(context.user?.fields, 'client-certificate-data') !== '');
-}
-
-function isShoalAuthority(base64: string): boolean {
-  try {
-    return new X509Certificate(Buffer.from(base64, 'base64')).subject.split('\n').includes('CN=shoal-ca');
-  } catch {
-    return false;
-  }
 }
 
 function credentialsOf({ cluster, user }: Context, plugin: ExecPlugin, defaultProxy: string): Credentials {

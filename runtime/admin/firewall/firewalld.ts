@@ -8,10 +8,12 @@ import type { FrontEnd, Run } from './front-end.ts';
 import { describePods, describePort, numbersOf } from './needs.ts';
 import type { Port } from './needs.ts';
 
+export const policyFolder = '/etc/firewalld/policies';
+
 /** firewalld keeps a description when it rewrites a file, and drops comments. */
 const mark = '<description>Written by shoal install, and removed by shoal uninstall.</description>';
 
-export function createFirewalld(run: Run, folder = '/etc/firewalld/policies'): FrontEnd {
+export function createFirewalld(run: Run, folder: string = policyFolder): FrontEnd {
   const input = join(folder, 'shoal-input.xml'), forward = join(folder, 'shoal-forward.xml');
   const read = (path: string): string => existsSync(path) ? readFileSync(path, 'utf8') : '';
   const isActive = (): Promise<boolean> => run('firewall-cmd', '--state').then(() => true, () => false);

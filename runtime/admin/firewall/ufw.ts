@@ -4,7 +4,7 @@ import type { FrontEnd, Run } from './front-end.ts';
 import { describePods, describePort, numbersOf } from './needs.ts';
 import type { Port } from './needs.ts';
 
-const mark = 'shoal install';
+export const ufwMark = 'shoal install';
 
 interface Rule {
   /** The words after `ufw`, without the comment. */
@@ -15,7 +15,7 @@ interface Rule {
 export function createUfw(run: Run): FrontEnd {
   async function readRules(): Promise<Rule[]> {
     const lines = (await run('ufw', 'show', 'added')).matchAll(/^ufw (.+?)(?: comment '(.*)')?$/gm);
-    return [...lines].map(([, text = '', comment]) => ({ text, isOurs: comment === mark }));
+    return [...lines].map(([, text = '', comment]) => ({ text, isOurs: comment === ufwMark }));
   }
   async function remove(rules: readonly Rule[]): Promise<void> {
     for (const { text } of rules) await run('ufw', 'delete', ...text.split(' '));
@@ -37,7 +37,7 @@ export function createUfw(run: Run): FrontEnd {
       return {
         opens: missing.map(({ description }) => description),
         async apply() {
-          for (const { text } of missing) await run('ufw', ...text.split(' '), 'comment', mark);
+          for (const { text } of missing) await run('ufw', ...text.split(' '), 'comment', ufwMark);
           await remove(rules.filter(({ text, isOurs }) => isOurs && !wanted.some((rule) => rule.text === text)));
         },
       };

@@ -1,0 +1,15 @@
+// Bounds of `shoal add`.
+
+export const addLimits = {
+  /** Lifetime of a join token. It is revoked after use, so this only limits what an interruption leaves behind. */
+  tokenTtlMinutes: 30,
+  /** How long a restarted member may take to be healthy again: enough to replay a large log on a slow machine. */
+  healthyTimeoutMs: 300_000,
+  /** How long the cluster must stay healthy before the next restart. A node's own checks need a few seconds to fail. */
+  settleMs: 10_000,
+  pollMs: 1_000,
+  /** Characters of a command's output that are kept. The largest is the status of a cluster of thousands. */
+  outputMax: 16 * 2 ** 20,
+  /** Tries of a sudo password, as sudo itself allows. */
+  passwordAttempts: 3,
+} as const;

@@ -1,0 +1,60 @@
+// Carries out the steps of a plan on one machine.
+
+import { basename } from 'node:path';
+import { isLoopback } from '../../../cluster/objects/ipv4.ts';
+import { hostOf } from '../../replication/libp2p/addresses.ts';
+import { quote } from './connection.ts';
+import type { Connection } from './connection.ts';
+import type { ClusterStatus } from './health.ts';
+import type { Plan } from './plan.ts';
+import { openRelease } from './releases.ts';
+import { installScript } from './software.ts';
+import { lockFile } from './survey.ts';
+
+type Report = (line: string) => void;
+
+/** Each one that doesn't answer costs five seconds. */
+const joinCandidatesMax = 8;
+
+const locked = (script: string): string => `exec flock -o ${lockFile} sh -ec ${quote(script)}`;
+
+export async function installPackages(machine: Connection, { packages }: Plan, report: Report): Promise<void> {
+  if (packages === null) return;
+  report(`installing ${packages.names.join(', ')}`);
+  await machine.run(locked(packages.script));
+}
+
+export async function installRelease(machine: Connection, { release }: Plan, report: Report): Promise<void> {
+  if (release === null) return;
+  const contents = await openRelease(release);
+  report(`installing ${contents.sha256 === null ? `a copy of ${release.path}` : basename(release.path)}`);
+  await machine.run(locked(installScript(release.format, contents.sha256)), { input: contents.read() });
+}
+
+/** Runs `shoal install`, which returns once the node is Ready. */
+export async function installService(
+  machine: Connection, command: readonly string[], through: { address: string; token: string } | null, report: Report,
+): Promise<void> {
+  const words = [...command, ...through === null ? [] : ['--token-file', '-', through.address]];
+  await machine.run(locked(words.map(quote).join(' ')), { input: through === null ? [] : [through.token], onLine: report });
+}
+
+/** A member's own addresses, then the one by which this computer knows it, which matters across networks. */
+export function joinCandidates({ members, name: asked }: ClusterStatus, hosts: ReadonlyMap<string, string>): string[] {
+  const alive = members.filter(({ liveness }) => liveness === 'alive').toSorted((a, b) => Number(b.name === asked) - Number(a.name === asked));
+  const all = alive.flatMap(({ name, addresses }) => {
+    const direct = addresses.filter((address) => /^[\d.]+:\d+$/.test(address)), host = hosts.get(name) ?? '';
+    return [...direct, .../^[\w.-]+$/.test(host) ? direct.slice(0, 1).map((address) => address.replace(/^.*:/, `${host}:`)) : []];
+  });
+  return [...new Set(all)].filter((address) => !isLoopback(hostOf(address)) && hostOf(address) !== 'localhost').slice(0, joinCandidatesMax);
+}
+
+/** The first that accepts a connection from the machine. */
+export async function chooseJoinAddress(machine: Connection, candidates: readonly string[]): Promise<string> {
+  const found = await machine.run(`for address in ${candidates.map(quote).join(' ')}; do
+    if timeout 5 bash -c ': </dev/tcp/$0/$1' "\${address%:*}" "\${address##*:}" 2>/dev/null; then echo "$address"; break; fi
+  done`);
+  if (candidates.includes(found)) return found;
+  throw new Error(`it can't connect to a member at ${candidates.join(' or ') || 'any address'}; `
+    + 'allow that port in the firewalls and security groups in between');
+}

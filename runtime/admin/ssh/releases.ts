@@ -1,0 +1,67 @@
+// Finds the release files that `shoal add` can send to a machine.
+
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { thisRelease } from '../../../cluster/release.ts';
+import { readTextFile } from '../../host/text-file.ts';
+import type { Format } from './software.ts';
+
+export interface ReleaseFile {
+  readonly version: string;
+  readonly arch: string;
+  readonly format: Format;
+  readonly path: string;
+}
+
+/** Only those of the newest version. `given` is a file or a folder. */
+export function findReleases(given: string | undefined): ReleaseFile[] {
+  if (given !== undefined && !existsSync(given)) throw new Error(`--release ${given} does not exist`);
+  const found = given !== undefined ? filesAt(given) : [...['release', '.'].flatMap(filesAt), ...ownInstallation()];
+  if (given !== undefined && found.length === 0) {
+    throw new Error(`--release ${given} has no file named like shoal_VERSION_ARCH.deb or shoal-VERSION-linux-ARCH.tar.gz`);
+  }
+  const newest = found.map(({ version }) => version).toSorted(compareVersions).at(-1);
+  return found.filter(({ version }) => version === newest);
+}
+
+export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+
+function filesAt(path: string): ReleaseFile[] {
+  if (!existsSync(path)) return [];
+  const paths = statSync(path).isDirectory() ? readdirSync(path).map((name) => resolve(path, name)) : [resolve(path)];
+  return paths.flatMap((file) => {
+    const [, version, arch] = /^shoal_(\d+\.\d+\.\d+)_(\w+)\.deb$/.exec(basename(file))
+      ?? /^shoal-(\d+\.\d+\.\d+)-linux-(\w+)\.tar\.gz$/.exec(basename(file)) ?? [];
+    return version === undefined || arch === undefined ? [] : [{ version, arch, format: file.endsWith('.deb') ? 'deb' : 'archive', path: file }];
+  });
+}
+
+/** A command that was installed from a release can send its own folder. */
+function ownInstallation(): ReleaseFile[] {
+  const root = dirname(dirname(process.execPath));
+  if (!import.meta.dirname.startsWith(join(root, 'lib', 'runtime'))) return [];
+  return [{ version: thisRelease.version, arch: process.arch === 'x64' ? 'amd64' : process.arch, format: 'archive', path: root }];
+}
+
+export interface Contents {
+  /** Null for a folder, which is packed as it is read. */
+  readonly sha256: string | null;
+  read(): AsyncIterable<Uint8Array>;
+}
+
+/** Rejects if a SHA256SUMS beside the file disagrees with it. */
+export async function openRelease({ path }: ReleaseFile): Promise<Contents> {
+  if (statSync(path).isDirectory()) {
+    const pack = () => spawn('tar', ['-C', dirname(path), '-czf', '-', basename(path)], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout;
+    return { sha256: null, read: pack };
+  }
+  const hash = createHash('sha256'), sums = join(dirname(path), 'SHA256SUMS');
+  await pipeline(createReadStream(path), hash);
+  const sha256 = hash.digest('hex'), lines = existsSync(sums) ? readTextFile(sums).matchAll(/^([\da-f]{64}) [ *](.+?)\s*$/gim) : [];
+  const listed = [...lines].find(([, , name]) => name === basename(path))?.[1]?.toLowerCase();
+  if (listed !== undefined && listed !== sha256) throw new Error(`${path} does not match its checksum in ${sums}; build or copy it again`);
+  return { sha256, read: () => createReadStream(path) };
+}

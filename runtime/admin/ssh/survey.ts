@@ -1,0 +1,85 @@
+// Finds out what a machine is and what it already has, without changing it.
+
+import { textAt } from '../../../cluster/objects/fields.ts';
+import type { Settings } from '../../peer/settings.ts';
+import { policyFolder } from '../firewall/firewalld.ts';
+import { ufwMark } from '../firewall/ufw.ts';
+import { servicePaths } from '../service-unit.ts';
+import { quote } from './connection.ts';
+import type { Connection } from './connection.ts';
+import { installPaths, programs } from './software.ts';
+
+export interface Survey {
+  /** As Debian names it. */
+  readonly arch: 'amd64' | 'arm64';
+  readonly system: string;
+  /** Tells whether two destinations are one machine. */
+  readonly identity: string;
+  /** The programs that it has, of those that matter. `cni` and `wireguard` stand for the plugins and the kernel's module. */
+  readonly has: ReadonlySet<string>;
+  readonly firewall: string | null;
+  /** Whether it has rules that `shoal install` added. */
+  readonly isFirewallOpen: boolean;
+  readonly shoal: { readonly path: string; readonly version: string } | null;
+  /** Whether the service is running and starts at boot. */
+  readonly isServing: boolean;
+  readonly isWorker: boolean;
+  readonly dir: string;
+  readonly settings: Settings | null;
+  readonly kubeconfig: string | null;
+}
+
+/** Steps that an interrupted run left behind go on by themselves, and hold this lock until they end. */
+export const lockFile = '/run/shoal-add.lock';
+
+const script = (dir: string | undefined): string => `
+say() { echo "$1=$2"; }
+say kernel "$(uname -s)"; say machine "$(uname -m)"; say libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
+[ -d /run/systemd/system ] || exit 0
+say systemd yes; say identity "$(uname -n) $(cat /proc/sys/kernel/random/boot_id)"
+say system "$(. /etc/os-release && echo "$PRETTY_NAME")"
+[ ! -e ${lockFile} ] || flock -n ${lockFile} true || { echo "waiting for an earlier run to finish"; flock ${lockFile} true; }
+for program in ${programs.join(' ')}; do if command -v $program >/dev/null; then say has $program; fi; done
+for folder in /opt/cni/bin /usr/lib/cni /usr/libexec/cni; do [ ! -x $folder/bridge ] || say has cni; done
+if [ -d /sys/module/wireguard ] || modprobe -qn wireguard 2>/dev/null; then say has wireguard; fi
+ufw=$(LC_ALL=C ufw status 2>/dev/null || true)
+case $ufw in "Status: active"*) say firewall ufw; case $ufw in *"# ${ufwMark}"*) say opened yes;; esac;; esac
+if firewall-cmd --state >/dev/null 2>&1; then say firewall firewalld; [ ! -f ${policyFolder}/shoal-input.xml ] || say opened yes; fi
+if systemctl -q is-active shoal && systemctl -q is-enabled shoal; then say serving yes; fi
+if dpkg-query -s shoal 2>/dev/null | grep -qx "Status: [a-z]* ok installed"; then shoal=${installPaths.deb}
+elif [ -x ${installPaths.archive} ]; then shoal=${installPaths.archive}
+else shoal=$(command -v shoal || true); [ "$(readlink -f "$shoal")" != "$(readlink -f ${installPaths.deb})" ] || shoal=
+fi
+if [ -n "$shoal" ] && version=$("$shoal" --version); then say shoal "$shoal"; say version "$version"; fi
+dir=$(sed -n "s/^X-DataDirectory=//p" ${servicePaths.unit} 2>/dev/null || true)
+[ -n "$dir" ] || dir=${quote(dir ?? '/var/lib/shoal')}
+say dir "$dir"
+for file in settings.json kubeconfig; do [ ! -f "$dir/$file" ] || say $file "$(base64 -w0 "$dir/$file")"; done
+`;
+
+/** Rejects if Shoal can't be installed there. `dir` is where to look for a peer if no service names one. */
+export async function surveyMachine(machine: Connection, dir: string | undefined, report: (line: string) => void): Promise<Survey> {
+  return parseSurvey(await machine.run(script(dir), { onLine: (line) => line.startsWith('waiting') ? report(line) : undefined }));
+}
+
+export function parseSurvey(output: string): Survey {
+  const pairs = [...output.matchAll(/^([\w.]+)=(.*)$/gm)].map(([, key = '', value = '']) => [key, value] as const);
+  const facts = new Map(pairs), fact = (key: string): string => facts.get(key) ?? '';
+  const file = (name: string): string | null => facts.has(name) ? Buffer.from(fact(name), 'base64').toString() : null;
+  const arch = ({ x86_64: 'amd64', aarch64: 'arm64' } as const)[fact('machine')];
+  const [major = 0, minor = 0] = /^glibc (\d+)\.(\d+)/.exec(fact('libc'))?.slice(1).map(Number) ?? [];
+  if (fact('kernel') !== 'Linux') throw new Error(`it runs ${fact('kernel')}, and a node needs Linux`);
+  if (arch === undefined) throw new Error(`its processor is ${fact('machine')}, and a node needs x86_64 or aarch64`);
+  if (major * 100 + minor < 228) throw new Error(`a release needs glibc 2.28 or newer, and it has ${fact('libc') || 'another C library'}`);
+  if (!facts.has('systemd')) throw new Error('it does not run systemd; install a release there, and have its init system run `shoal start`');
+  const settings = JSON.parse(file('settings.json') ?? 'null') as Settings | null;
+  return {
+    arch, system: fact('system') || 'Linux', identity: fact('identity'), dir: fact('dir'),
+    has: new Set(pairs.filter(([key]) => key === 'has').map(([, value]) => value)),
+    firewall: facts.get('firewall') ?? null, isFirewallOpen: facts.has('opened'),
+    shoal: facts.has('shoal') ? { path: fact('shoal'), version: fact('version').replace(/^v/, '') } : null,
+    isServing: facts.has('serving'),
+    settings, isWorker: textAt(settings, 'role') === 'worker',
+    kubeconfig: file('kubeconfig'),
+  };
+}
