@@ -33,6 +33,8 @@ export interface Context { readonly name: string; readonly cluster: Entry; reado
 export interface MergedKubeconfig {
   readonly clusters: readonly Entry[];
   readonly users: readonly Entry[];
+  /** Of every context, whether or not its cluster is defined. */
+  readonly contextNames: readonly string[];
   readonly currentContext: string | undefined;
   /** Those whose cluster is defined. */
   readonly contexts: readonly Context[];
@@ -67,7 +69,7 @@ export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
     return found;
   }
 
-  return { clusters, users, currentContext: current, contexts, context };
+  return { clusters, users, contextNames: named.map(({ name }) => name), currentContext: current, contexts, context };
 }
 
 /** An empty file defines nothing, as for kubectl. */

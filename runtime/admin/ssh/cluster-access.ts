@@ -52,8 +52,11 @@ export function accessCluster(routes: () => readonly Route[], pollMs: number, re
     },
     async awaitHealthy(problem, stableMs, timeoutMs) {
       const deadlineMs = performance.now() + timeoutMs;
+      let reported: string | null = null;
       for (let healthySinceMs = Infinity; ; await sleep(pollMs)) {
         const answer = await ask(), found = answer === null ? failure : problem(answer.status), nowMs = performance.now();
+        if (found !== null && reported === null) report(`Waiting, because ${found}.`);
+        reported ??= found;
         healthySinceMs = found === null ? Math.min(healthySinceMs, nowMs) : Infinity;
         if (found === null ? nowMs - healthySinceMs >= stableMs : nowMs >= deadlineMs) return found;
       }

@@ -46,11 +46,11 @@ export function kubeconfigPath(cluster: string, env: NodeJS.ProcessEnv = process
 /** Null if there is no such context. Throws if saving the cluster would overwrite something else. */
 export function readSavedCluster(path: string, cluster: string): SavedCluster | null {
   if (!existsSync(path)) return null;
-  const { clusters, contexts, users, currentContext } = readKubeconfig([path]);
+  const { clusters, contexts, users, contextNames, currentContext } = readKubeconfig([path]);
   const ours = clusters.filter(({ name, fields }) => belongsTo(cluster, name) && isShoalAuthority(textAt(fields, caField)));
   const isTaken = clusters.some((entry) => belongsTo(cluster, entry.name) && !ours.includes(entry))
     || contexts.some((context) => !ours.includes(context.cluster) && (belongsTo(cluster, context.name) || context.user?.name === cluster))
-    || (ours.length === 0 && users.some(({ name }) => name === cluster));
+    || (ours.length === 0 && [...users.map(({ name }) => name), ...contextNames].includes(cluster));
   if (isTaken) throw new Error(`${path} uses the name "${cluster}" for something else; choose another with --cluster`);
   const main = contexts.find(({ name }) => name === cluster);
   return main === undefined ? null : {
