@@ -1,8 +1,9 @@
 // Runs a user's program against a served cluster, and makes sure that none of its processes outlives the simulator.
 
 import { spawn } from 'node:child_process';
-import type { StdioOptions } from 'node:child_process';
+import type { ChildProcessByStdio, StdioOptions } from 'node:child_process';
 import { constants } from 'node:os';
+import type { Writable } from 'node:stream';
 import { send } from '../../runtime/host/proc.ts';
 import { BadInput } from '../artefact.ts';
 import type { ProgramSpec } from '../scenario/load.ts';
@@ -30,13 +31,11 @@ export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (
   const own = Object.entries(spec.env).map(([name, value]) => [name, expand(value)]);
   const stdio: StdioOptions = onOutput === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'];
   const env = { ...environment(kubeconfig), ...Object.fromEntries(own) };
-  const child = spawn(file, args, { cwd: spec.dir, env, stdio, detached: true });
+  const guard = startGuard();
+  const child = spawn(file, args, { cwd: spec.dir, env, stdio, detached: true }), { pid } = child;
+  if (pid === undefined) guard.stdin.end();
+  else guard.stdin.write(`${pid}\n`);
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data: Buffer) => onOutput?.(data));
-  const { pid } = child;
-  // If the simulator is killed, the pipe closes and this shell kills the program's process group.
-  const guard = pid === undefined ? null
-    : spawn('/bin/sh', ['-c', `read line; kill -KILL -${pid}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-  guard?.on('error', () => {});
   let tree: readonly number[] = [], treeAt = -Infinity, isKilled = false;
 
   function kill(): void {
@@ -44,7 +43,7 @@ export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (
     isKilled = true;
     process.off('exit', kill);
     for (const each of [-pid, ...processTree(pid)]) send(each, 'SIGKILL');
-    guard?.kill('SIGKILL');
+    guard.kill('SIGKILL');
   }
   if (pid !== undefined) process.on('exit', kill);
 
@@ -75,6 +74,18 @@ export function startProgram(spec: ProgramSpec, kubeconfig: string, onOutput?: (
       return tree.some(isRunnable);
     },
   };
+}
+
+/**
+ * A shell that reads a process group, and kills it when the pipe closes, as it does if the simulator is killed.
+ * It starts before the program, which would otherwise run unguarded for as long as a fork takes.
+ */
+function startGuard(): ChildProcessByStdio<Writable, null, null> {
+  const script = 'read group || exit; read line; kill -KILL "-$group"';
+  const guard = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  // Without a shell, only the `exit` handler ends the program.
+  for (const each of [guard, guard.stdin]) each.on('error', () => {});
+  return guard;
 }
 
 function environment(kubeconfig: string): NodeJS.ProcessEnv {

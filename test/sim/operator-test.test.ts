@@ -3,7 +3,7 @@
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -39,17 +39,23 @@ test('a program that does not start, or exits at once, is the user\'s mistake', 
   assert.match(exits.err, /exited with status 3 before it made a request[^]*\| no licence/);
 });
 
+/** Connects to the given port once the simulator has answered it. */
+const callsBack = String.raw`
+  const [, port] = /127\.0\.0\.1:(\d+)/.exec(fs.readFileSync(process.env.KUBECONFIG, 'utf8'));
+  tls.connect({ host: '127.0.0.1', port, rejectUnauthorized: false }, () => net.connect(process.argv[1], '127.0.0.1').resume())
+    .on('error', () => {});`;
+
 test('the program\'s children die with the simulator, even if it is killed', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
+  const server = createServer().listen(0, '127.0.0.1').unref();
   await once(server, 'listening');
-  const child = `require("net").connect(${server.address().port}, "127.0.0.1")`;
-  const simulator = spawn(process.execPath, command('--', 'sh', '-c', `"$0" -e '${child}' & wait`, process.execPath), {
-    stdio: 'ignore', env: { ...process.env, TMPDIR: folder },
+  const program = ['sh', '-c', '"$@" & wait', 'sh', process.execPath, '-e', callsBack, String(server.address().port)];
+  const simulator = spawn(process.execPath, command('--', ...program), {
+    stdio: ['ignore', 'ignore', 'inherit'], env: { ...process.env, TMPDIR: folder },
   });
-  const [socket] = await once(server, 'connection');
+  const [socket] = await Promise.race([once(server, 'connection'), once(simulator, 'exit')]);
+  assert.instance(socket, Socket, 'the simulator exited before the program called back');
   simulator.kill('SIGKILL');
-  await once(socket.resume(), 'close');
-  server.close();
+  await once(socket.resume(), 'close', { signal: AbortSignal.timeout(120_000) }).finally(() => socket.destroy());
 });
 
 test.run();
