@@ -39,6 +39,8 @@ export interface NodeView {
   readonly memoryBytes: number;
   /** Absent in answers of releases before 0.3.0, like the other optional fields here. */
   readonly capacity?: { readonly cpuMilli: number; readonly memoryBytes: number };
+  /** What is wrong with its paths to other nodes, such as "can't reach the pods of a, b". */
+  readonly brokenPaths?: readonly string[];
 }
 
 /** Null where nothing has been measured. */
@@ -72,6 +74,9 @@ export interface Workloads {
   readonly namespaces: readonly string[];
   readonly applications: readonly ApplicationView[];
   readonly pods: readonly PodView[];
+  readonly services?: readonly ServiceView[];
+  readonly ingresses?: readonly IngressView[];
+  readonly claims?: readonly ClaimView[];
   /** Objects that the user may see, but that were over the limit. */
   readonly omitted: number;
 }
@@ -101,10 +106,47 @@ export interface PodView {
   readonly health: 'ready' | 'waiting' | 'failing' | 'ended';
   /** Why it is waiting or failing; otherwise empty. */
   readonly cause?: string;
-  /** Whether it would be replaced within seconds if its node failed. */
+  /** Whether it would soon be replaced if its node failed. */
   readonly isReplaceable?: boolean;
+  /** The names of its claims. Absent if it has none. */
+  readonly claims?: readonly string[];
   readonly restarts: number;
   readonly created: string;
+}
+
+/** `cause` says why it needs attention, and is otherwise empty. */
+export interface Listed { readonly namespace: string; readonly name: string; readonly cause: string }
+
+export interface ServiceView extends Listed {
+  readonly type: 'ClusterIP' | 'Headless' | 'NodePort' | 'LoadBalancer' | 'ExternalName';
+  /** The cluster IP or the external name. */
+  readonly address: string;
+  readonly external: readonly string[];
+  /** As kubectl prints them. */
+  readonly ports: readonly string[];
+  /** Null for an ExternalName Service, or if the user may not list EndpointSlices. */
+  readonly endpoints: { readonly ready: number; readonly total: number } | null;
+}
+
+export interface IngressView extends Listed {
+  readonly className: string;
+  readonly addresses: readonly string[];
+  readonly routes: readonly RouteView[];
+}
+
+/** An empty host or path matches all. `cause` says why the route leads nowhere. */
+export interface RouteView { readonly host: string; readonly path: string; readonly backend: string; readonly cause: string }
+
+export interface ClaimView extends Listed {
+  /** `Unused`: it gets a volume once a pod needs it. `Bound`: its volume's health is up to a driver. */
+  readonly status: 'Unused' | 'Pending' | 'Lost' | 'Bound' | 'Healthy' | 'Degraded' | 'Blocked' | 'Unavailable';
+  readonly storageClass: string;
+  readonly sizeBytes: number;
+  /** Null unless it has a local or a replicated volume. Writes need `required` copies in sync. */
+  readonly copies: {
+    readonly wanted: number; readonly required: number;
+    readonly all: readonly { readonly node: string; readonly state: string }[];
+  } | null;
 }
 
 export interface EventView {

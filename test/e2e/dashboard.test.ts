@@ -126,6 +126,29 @@ step('what needs attention comes with its cause, and a finished Job reads as com
   }
 });
 
+step('Services, Ingresses and claims have their pages', async () => {
+  const core = '/api/v1/namespaces/shop', ingresses = '/apis/networking.k8s.io/v1/namespaces/shop/ingresses';
+  const paths = ['web', 'search'].map((name) => ({ path: `/${name}`, pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }));
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const objects = [
+    [`${core}/services`, 'web', { selector: { app: 'web' }, ports: [{ port: 80 }] }],
+    [ingresses, 'front', { rules: [{ host: 'shop.test', http: { paths } }] }],
+    [`${core}/persistentvolumeclaims`, 'data', claim],
+    [`${core}/persistentvolumeclaims`, 'cache', { ...claim, storageClassName: 'fast' }],
+    [`${core}/pods`, 'db', { ...podSpec('exec sleep 3600'), volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] }],
+  ];
+  for (const [path, name, spec] of objects) await leader.api.json('POST', path, { metadata: { name }, spec });
+  await link('Network').click();
+  await page.getByRole('row', { name: /web 3\/3 ready shop ClusterIP/ }).waitFor();
+  await sees(page, 'The Service search does not exist', 'network');
+  await link('Storage').click();
+  await page.getByRole('row', { name: /data Healthy .* peer-\d in sync db/ }).waitFor();
+  await sees(page, 'The storage class fast does not exist', 'storage');
+  await link('Cluster').click();
+  await sees(page, 'The storage class fast does not exist', 'attention');
+  for (const [path, name] of objects.toReversed()) await leader.api.json('DELETE', `${path}/${name}`);
+});
+
 step('markup in names, annotations, events, logs and files stays text', async () => {
   async function staysText(route) {
     await go(page, '/nowhere');

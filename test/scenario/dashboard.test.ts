@@ -2,19 +2,21 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { risksOf } from '../../runtime/dashboard/client/data/risks.ts';
+import { database } from './replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
 const scene = createScene(calmPlan(1, 3));
 const create = (path, object) => accepted(scene.call(1, 'POST', path, object), 201);
 const vault = 'namespace=kube-system&name=vault';
 
-function ask(target, { user, peer = 1 } = {}) {
+function ask(target, { user, peer = 1, of = scene } = {}) {
   const [route, query = ''] = target.split('?');
   const headers = user === undefined ? {} : { 'impersonate-user': user };
   let answer;
-  scene.world.request(peer, { method: 'GET', path: `/shoal/v1/dashboard/${route}`, query, headers, body: null },
+  of.world.request(peer, { method: 'GET', path: `/shoal/v1/dashboard/${route}`, query, headers, body: null },
     { answer: (response) => { answer = response; }, broken: assert.unreachable });
-  scene.until(target, () => answer !== undefined, 10_000);
+  of.until(target, () => answer !== undefined, 10_000);
   return { ...answer, json: JSON.parse(answer.body) };
 }
 
@@ -85,6 +87,56 @@ test('a user gets only what their roles allow', () => {
     'events?namespace=default': 403, [`node-actors?name=${node}`]: 403, [`node-lifecycle?name=${node}`]: 403,
   };
   for (const [target, status] of Object.entries(statuses)) assert.is(ask(target, { user: 'getter' }).status, status, target);
+});
+
+test('Services and Ingresses that lead nowhere say why', () => {
+  for (const [name, app] of [['web', 'web'], ['typo', 'wbe']]) {
+    create('/api/v1/namespaces/default/services', { metadata: { name }, spec: { selector: { app }, ports: [{ port: 80 }] } });
+  }
+  const paths = [['web', 80], ['web', 81], ['typo', 80], ['gone', 80]]
+    .map(([name, number]) => ({ path: `/${name}`, pathType: 'Prefix', backend: { service: { name, port: { number } } } }));
+  create('/apis/networking.k8s.io/v1/namespaces/default/ingresses', { metadata: { name: 'shop' }, spec: { rules: [{ http: { paths } }] } });
+  scene.pass(3_000);
+  const { services, ingresses: [{ routes }] } = ask('overview?namespace=default').json.workloads;
+  assert.equal(services.map(({ name, endpoints, cause }) => [name, endpoints.ready, cause]),
+    [['kubernetes', 3, ''], ['typo', 0, 'no running pod matches its selector app=wbe'], ['web', 2, '']]);
+  assert.equal(routes.map(({ cause }) => cause),
+    ['', 'the Service web has no port 81', 'the Service typo has no ready endpoint', 'the Service gone does not exist']);
+  const { workloads } = ask('overview', { user: 'lister' }).json;
+  assert.equal([workloads.services, workloads.ingresses, workloads.claims], [[], [], []]);
+});
+
+test('a claim without a volume says what it waits for', () => {
+  for (const [name, storageClassName] of [['later', undefined], ['lost', 'fast']]) {
+    const spec = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    create('/api/v1/namespaces/default/persistentvolumeclaims', { metadata: { name }, spec });
+  }
+  assert.equal(ask('overview').json.workloads.claims.map(({ status, cause, sizeBytes }) => [status, cause, sizeBytes]),
+    [['Unused', '', 2 ** 30], ['Pending', 'the storage class fast does not exist', 2 ** 30]]);
+});
+
+test('a node names its broken paths', () => {
+  const broken = () => ask('overview').json.cluster.nodes.map(({ brokenPaths }) => brokenPaths);
+  const lift = scene.world.paths.block({ node: 'peer-3' });
+  scene.until('a broken path', () => broken()[0].join().endsWith(' peer-3'), 30_000);
+  lift();
+  scene.until('no broken path', () => broken().flat().length === 0, 60_000);
+  scene.settle();
+});
+
+test('a replicated database is a lasting risk only once it has no copy to spare', () => {
+  const of = database({ node: 2 });
+  function risks() {
+    const { applications: [application], pods, claims } = ask('overview', { of }).json.workloads;
+    return risksOf([{ ...application, pods: pods.map((pod) => ({ ...pod, tone: 'good' })) }], claims)
+      .map(({ node, claim, isLasting }) => [node, claim, isLasting]);
+  }
+  of.healthy();
+  assert.equal(risks(), [['peer-2', null, false]]);
+  of.world.crash(3, true);
+  of.until('a degraded volume', () => ask('overview', { of }).json.workloads.claims[0].status === 'Degraded', 60_000);
+  assert.match(ask('overview', { of }).json.workloads.claims[0].cause, /^the copy on peer-3 is /);
+  assert.equal(risks(), [['peer-2', null, true], ['peer-1', 'data-db-0', true]]);
 });
 
 test('the actors of a deleted pod are forgotten', () => {

@@ -1,8 +1,9 @@
 // Joins the Node objects with what the log and gossip know about their peers.
 
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
-import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { conditionOf, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
+import { pathCondition } from '../../../cluster/objects/path-report.ts';
 import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeView } from '../../../cluster/protocol/dashboard.ts';
@@ -28,8 +29,15 @@ export function nodesOf(state: State, members: readonly MemberStatus[]): NodeVie
       cpuMilli: cpuMilli(node?.status?.allocatable),
       memoryBytes: memoryBytes(node?.status?.allocatable),
       capacity: { cpuMilli: cpuMilli(node?.status?.capacity), memoryBytes: memoryBytes(node?.status?.capacity) },
+      // The conditions of a dead member are out of date.
+      brokenPaths: member?.liveness === 'dead' ? [] : brokenPathsOf(node),
     };
   });
+}
+
+function brokenPathsOf(node: Node | null): string[] {
+  const condition = conditionOf(node?.status?.conditions, pathCondition);
+  return condition?.status === 'False' ? condition.message?.split('; ') ?? [] : [];
 }
 
 /** The API servers of some members: live ones first, and among those the voters. */

@@ -87,7 +87,12 @@ export function createDashboardRoutes(
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
     const { name: peer, quorum, term, survives, members, problems } = sources.status();
-    const mayList: MayList = (resource, within) => refused(user, 'list', resource, within) === null;
+    const decisions = new Map<string, boolean>();
+    const mayList: MayList = (resource, within) => {
+      const key = `${resource} ${within}`;
+      if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
+      return decisions.get(key) === true;
+    };
     const cluster = !mayList(resources.nodes, '') ? null : {
       term, survives,
       nodes: nodesOf(state, members),

@@ -1,4 +1,4 @@
-// Summarizes the workloads and pods that a user may list, grouped into applications.
+// Summarizes what a user may list: workloads and pods, grouped into applications, and their Services and claims.
 
 import { podState } from '../../../cluster/api/resources/podprint.ts';
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
@@ -6,14 +6,22 @@ import type { ResourceName } from '../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
+import { failsOver } from '../../../cluster/objects/fencing.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isReplaceable } from '../../../cluster/objects/outages.ts';
 import { isTerminating } from '../../../cluster/objects/pod-state.ts';
-import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
+import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { ApplicationView, PodView, Workloads } from '../../../cluster/protocol/dashboard.ts';
+import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
+import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
 import { jobOutcome, podCause, workloadCause } from './causes.ts';
+import { claimView } from './claims.ts';
+import { ingresses, ingressView, serviceView } from './services.ts';
 
 /** An empty namespace stands for all of them. */
 export type MayList = (resource: ResourceName, namespace: string) => boolean;
@@ -59,18 +67,28 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList): 
     }
   }
 
-  const allPods = visible<Pod>(resources.pods);
-  const pods = allPods.slice(0, dashboardLimits.objectsMax).map((pod) => {
+  function shown<T extends KubeObject>(resource: ResourceName): T[] {
+    const all = visible<T>(resource);
+    omitted += Math.max(0, all.length - dashboardLimits.objectsMax);
+    return all.slice(0, dashboardLimits.objectsMax);
+  }
+  const pods = shown<Pod>(resources.pods).map((pod) => {
     const { kind, name } = declaredOwner(pod);
-    return podView(pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
+    return podView(state, pod, inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null));
   });
+  const beside = ({ metadata }: KubeObject) => (resource: ResourceName): boolean => mayList(resource, metadata.namespace ?? '');
+  const volumes = new Map(volumeSummaries(state).map((volume) => [volume.name, volume]));
   // The right to list all pods reveals only those namespaces that have some.
   const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
   return {
     namespace, pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
     applications: [...applications.values()].sort((a, b) => (a.id < b.id ? -1 : 1)),
-    omitted: omitted + allPods.length - pods.length,
+    services: shown<Service>(resources.services).map((service) => serviceView(state, service, beside(service))),
+    ingresses: shown(ingresses).map((ingress) => ingressView(state, ingress, beside(ingress))),
+    claims: shown<PersistentVolumeClaim>(storage.claims).map((claim) =>
+      claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined)),
+    omitted,
   };
 }
 
@@ -90,19 +108,23 @@ function declaredOwner(pod: Pod): { readonly kind: string; readonly name: string
   return isOfDeployment ? { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) } : owner;
 }
 
-function podView(pod: Pod, application: string): PodView {
+function podView(state: State, pod: Pod, application: string): PodView {
   const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;
-  const status = podState(pod), health = healthOf(pod, status);
+  const status = podState(pod), health = healthOf(pod, status), claims = claimNamesOf(pod);
   const containers = [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
   return {
     namespace, name, application, status, created,
     node: pod.spec.nodeName ?? '',
     health,
     cause: health === 'waiting' || health === 'failing' ? podCause(pod) : '',
-    isReplaceable: isReplaceable(pod),
+    isReplaceable: isReplaceable(pod) || isFailedOver(state, pod),
+    ...claims.length > 0 && { claims },
     restarts: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0),
   };
 }
+
+const isFailedOver = (state: State, pod: Pod): boolean =>
+  failsOver(pod) && leaseTermsOf(state, pod) !== null && mobilityOf(state, pod) === 'movable';
 
 function healthOf(pod: Pod, status: string): PodView['health'] {
   if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';

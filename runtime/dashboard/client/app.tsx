@@ -13,16 +13,19 @@ import { Header } from './header.tsx';
 import { ApplicationsPage } from './pages/applications.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { ControllersPage } from './pages/controllers.tsx';
+import { NetworkPage } from './pages/network.tsx';
 import { NodePage } from './pages/node.tsx';
 import { PodPage } from './pages/pod.tsx';
 import { RehearsalPage } from './pages/rehearsal.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
+import { StoragePage } from './pages/storage.tsx';
 import { TimelinePage } from './pages/timeline.tsx';
 import { Banner, Empty, Loaded, Prose } from './parts/notices.tsx';
 
 const pages = new Map<string, FunctionComponent<PageProps>>([
   ['', ClusterPage], ['nodes', NodePage], ['applications', ApplicationsPage], ['pods', PodPage],
-  ['timeline', TimelinePage], ['controllers', ControllersPage], ['rehearsal', RehearsalPage],
+  ['network', NetworkPage], ['storage', StoragePage], ['timeline', TimelinePage], ['controllers', ControllersPage],
+  ['rehearsal', RehearsalPage],
 ]);
 
 const NotFoundPage = (): VNode => <Empty title="No such page"><a href="#/">Go to the cluster map</a></Empty>;

@@ -7,8 +7,8 @@ import { Status } from './parts/layout.tsx';
 
 /** The first section of each is the one that it links to. */
 const navigation = {
-  Cluster: ['', 'nodes'], Applications: ['applications', 'pods'], Timeline: ['timeline'],
-  Controllers: ['controllers'], Rehearsal: ['rehearsal'],
+  Cluster: ['', 'nodes'], Applications: ['applications', 'pods'], Network: ['network'], Storage: ['storage'],
+  Timeline: ['timeline'], Controllers: ['controllers'], Rehearsal: ['rehearsal'],
 };
 
 export function Header({ section, view, isStale }: { section: string; view: View | null; isStale: boolean }): VNode {

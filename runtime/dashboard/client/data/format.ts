@@ -5,6 +5,8 @@ const collator = new Intl.Collator('en', { numeric: true });
 /** Sorts `node-2` before `node-10`. */
 export const byName = (a: { name: string }, b: { name: string }): number => collator.compare(a.name, b.name);
 
+export const qualifiedName = ({ namespace, name }: { namespace: string; name: string }): string => `${namespace}/${name}`;
+
 export const plural = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

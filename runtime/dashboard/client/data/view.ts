@@ -1,6 +1,6 @@
 // The overview as the pages use it, and the tone in which they show each status.
 
-import type { ApplicationView, NodeView, Overview, PodView, Workloads } from '../../../../cluster/protocol/dashboard.ts';
+import type { ApplicationView, ClaimView, NodeView, Overview, PodView, Workloads } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from './api.ts';
 import { byName } from './format.ts';
 import type { Route } from './route.ts';
@@ -22,6 +22,7 @@ export interface View extends Overview {
   readonly nodes: readonly ShownNode[];
   readonly pods: readonly ShownPod[];
   readonly applications: readonly ShownApplication[];
+  readonly claims: readonly ClaimView[];
 }
 
 export interface PageProps { readonly view: View; readonly route: Route }
@@ -41,7 +42,7 @@ export async function loadView(namespace: string, previous: View | null): Promis
   const podsOf = Map.groupBy(pods, ({ application }) => application);
   const applications = workloads.applications.map((application) =>
     withHealth(application, podsOf.get(application.id) ?? [], workloads));
-  return { ...overview, workloads, nodes, pods, applications, receivedMs: Date.now() };
+  return { ...overview, workloads, nodes, pods, applications, claims: workloads.claims ?? [], receivedMs: Date.now() };
 }
 
 /** Why an application is not healthy: its own cause, or that of its worst pod. */
@@ -49,7 +50,7 @@ export function causeOf({ cause, pods }: ShownApplication): string {
   const worst = ['bad', 'warn'].flatMap((tone) => pods.filter((pod) => pod.tone === tone));
   const stranded = pods.find(({ status }) => status === 'Unknown');
   return cause || (stranded && `node ${stranded.node} is unreachable`) || worst.find((pod) => pod.cause)?.cause
-    || (worst[0]?.status ?? '');
+    || (worst[0]?.status ?? 'some of its pods have not been created; see its events');
 }
 
 function withHealth(application: ApplicationView, pods: readonly ShownPod[], workloads: Workloads): ShownApplication {

@@ -2,22 +2,20 @@
 
 import type { VNode } from 'preact';
 import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
-import { byName, capitalize, plural } from '../data/format.ts';
+import { byName, plural } from '../data/format.ts';
 import { risksOf } from '../data/risks.ts';
 import type { Risk } from '../data/risks.ts';
-import { href } from '../data/route.ts';
-import { causeOf } from '../data/view.ts';
 import type { Marked, PageProps, ShownApplication, Tone, View } from '../data/view.ts';
+import { NeedsAttention, SinglePoints } from '../parts/attention.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
 import { bareNode, ClusterMap, roomyNodesMax } from '../parts/map.tsx';
-import { Empty, Prose } from '../parts/notices.tsx';
+import { Empty } from '../parts/notices.tsx';
 import { NodeMeters, nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 
 const legend = { good: 'Ready', warn: 'Not ready', bad: 'Failing', idle: 'Ended or unknown' };
 const recentEntries = 12;
-const openItems = 3;
 
 export function ClusterPage({ view, route }: PageProps): VNode {
   const { cluster } = view;
@@ -43,13 +41,8 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   }
   // Below a large map, the problems would be out of sight.
   const isSmall = nodes.length <= roomyNodesMax;
-  const risks = risksOf(view.applications);
-  const problems = (
-    <>
-      <Notes title="Needs attention" items={problemItems(cluster.problems, view.applications)} />
-      <Notes title="Single points of failure" items={risks.map(riskItem)} />
-    </>
-  );
+  const risks = risksOf(view.applications, view.claims);
+  const problems = <><NeedsAttention view={view} /><SinglePoints risks={risks} /></>;
   return (
     <>
       <Summary view={view} cluster={cluster} risks={risks} usage={usage} />
@@ -101,7 +94,7 @@ function verdictOn(view: View, survives: number, risks: readonly Risk[]): [Tone,
   }
   const failures = plural(survives, 'more failure');
   if (loss !== undefined) {
-    const others = risks.filter(({ node }) => node !== worst?.node).map(({ application }) => application);
+    const others = [...new Set(risks.map(({ application }) => application))].filter((each) => !stopped.includes(each));
     const also = others.length === 0 ? '' : `One failure could also stop ${namesOf(others)}. `;
     return ['warn', loss, `${also}The cluster itself survives ${failures}.${downNow}`];
   }
@@ -114,44 +107,4 @@ function verdictOn(view: View, survives: number, risks: readonly Risk[]): [Tone,
 function namesOf(applications: readonly ShownApplication[]): string {
   const names = applications.map(({ name }) => name);
   return new Intl.ListFormat('en').format(names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names);
-}
-
-const linkTo = ({ namespace, kind, name }: ShownApplication): VNode =>
-  <a href={href(['applications', namespace, kind, name])}>{name}</a>;
-
-function problemItems(problems: readonly string[], applications: readonly ShownApplication[]): VNode[] {
-  const unhealthy = applications.filter(({ status }) => ['Down', 'Degraded', 'Failed'].includes(status));
-  return [
-    ...problems.map((problem) => <li key={problem}><Prose text={problem} /></li>),
-    ...unhealthy.map((application) => (
-      <li key={application.id}>
-        {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.
-        {' '}<span class="muted">{capitalize(causeOf(application))}</span>
-      </li>
-    )),
-  ];
-}
-
-const riskItem = ({ application, node, isLasting }: Risk): VNode => (
-  <li key={application.id}>
-    {linkTo(application)} runs only on {node}.{' '}
-    <span class="muted">
-      {isLasting ? 'If that node fails, it can stay down until the node is back.' : 'If that node fails, it is down until it has started elsewhere.'}
-    </span>
-  </li>
-);
-
-function Notes({ title, items }: { title: string; items: readonly VNode[] }): VNode | null {
-  if (items.length === 0) return null;
-  return (
-    <Card title={title}>
-      <ul class="notes">{items.slice(0, openItems)}</ul>
-      {items.length > openItems && (
-        <details>
-          <summary>{items.length - openItems} more</summary>
-          <ul class="notes">{items.slice(openItems)}</ul>
-        </details>
-      )}
-    </Card>
-  );
 }

@@ -1,8 +1,11 @@
 // The building blocks of a page.
 
 import type { ComponentChildren, VNode } from 'preact';
+import { capitalize } from '../data/format.ts';
 import { hrefWith } from '../data/route.ts';
 import type { Marked, Tone } from '../data/view.ts';
+
+const linesMax = 10;
 
 interface Titled { readonly title: string; readonly tools?: ComponentChildren; readonly children?: ComponentChildren }
 
@@ -28,6 +31,20 @@ export function Card({ title, tools, children }: Titled): VNode {
 }
 
 export const Status = ({ tone, status }: Marked): VNode => <span class="status"><i class={`mark ${tone}`} />{status}</span>;
+
+export const StatusWithCause = ({ cause, ...mark }: Marked & { cause: string }): VNode =>
+  <><Status {...mark} />{cause !== '' && <small class="cause">{capitalize(cause)}</small>}</>;
+
+/** A list within a table's cell. */
+export function Lines({ lines }: { lines: readonly ComponentChildren[] }): VNode {
+  const more = lines.length - linesMax;
+  return (
+    <ul>
+      {lines.slice(0, linesMax).map((line, index) => <li key={index}>{line}</li>)}
+      {(more > 0 || lines.length === 0) && <li class="muted">{more > 0 ? `${more} more` : '–'}</li>}
+    </ul>
+  );
+}
 
 /** Leaves out facts that are empty. */
 export function Facts({ facts }: { facts: Record<string, ComponentChildren> }): VNode | null {

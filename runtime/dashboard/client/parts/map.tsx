@@ -8,7 +8,7 @@ import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
 import { Status } from './layout.tsx';
 import { PodChips, PodMarks } from './pods.tsx';
 
-export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone' | 'capacity'>;
+export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone' | 'capacity' | 'brokenPaths'>;
 type Meanings = Partial<Record<Tone, string>>;
 
 /** Up to these sizes there is room for the pods' names. */
@@ -46,7 +46,7 @@ export function ClusterMap(
         <div key={zone}>
           <h3>
             {zone !== '' && `Zone ${zone} · `}
-            {plural(group.length, group.every(({ role }) => role === 'learner') ? 'learner' : 'node')}
+            {plural(group.length, new Set(group.map(({ role }) => role)).size === 1 ? group[0]?.role ?? 'node' : 'node')}
           </h3>
           <ul class="nodes">{tiles(group)}</ul>
         </div>
@@ -67,7 +67,8 @@ export function ClusterMap(
 function Tile(
   { node, pods, isRoomy, children }: { node: MapNode; pods: readonly ShownPod[]; isRoomy: boolean; children: ComponentChildren },
 ): VNode {
-  const { name, role, zone, status, tone } = node;
+  const { name, role, zone, status, brokenPaths = [] } = node;
+  const tone = node.tone === 'good' && brokenPaths.length > 0 ? 'warn' : node.tone;
   const votes = role === 'leader' || role === 'voter';
   const details = [status, votes && zone && `zone ${zone}`, isRoomy && plural(pods.length, 'pod')];
   return (
@@ -79,6 +80,9 @@ function Tile(
       {(isRoomy || votes || tone !== 'good') && (
         <small>{details.filter(Boolean).join(' · ')}</small>
       )}
+      {brokenPaths.map((text) => (
+        <small key={text} class="broken-path" title={capitalize(text)}>{isRoomy ? capitalize(text) : 'Broken path'}</small>
+      ))}
       {children}
       {isRoomy && pods.length <= namedPodsMax ? <PodChips pods={pods} /> : <PodMarks pods={pods} />}
     </li>

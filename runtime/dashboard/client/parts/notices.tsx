@@ -15,6 +15,10 @@ export function Empty({ title, children }: Notice): VNode {
   return <div class="empty"><strong>{title}</strong><p class="muted">{children}</p></div>;
 }
 
+export function NoneListed({ title, isFiltered }: { title: string; isFiltered: boolean }): VNode {
+  return <Empty title={title}>{isFiltered ? 'None matches the filter.' : 'There are none here that your roles let you list.'}</Empty>;
+}
+
 export function Forbidden({ children }: { children: ComponentChildren }): VNode {
   return <Empty title="Your roles don’t allow this">{children}</Empty>;
 }

@@ -6,7 +6,7 @@ import { duration, plural } from '../data/format.ts';
 import { href } from '../data/route.ts';
 import type { ShownPod } from '../data/view.ts';
 import { Status, Table } from './layout.tsx';
-import { Empty } from './notices.tsx';
+import { NoneListed } from './notices.tsx';
 import { useTexts } from './usage.tsx';
 
 interface Pods { readonly pods: readonly ShownPod[] }
@@ -17,18 +17,20 @@ const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
 const podHref = ({ namespace, name }: ShownPod): string => href(['pods', namespace, name]);
 const describe = ({ namespace, name, status }: ShownPod): string => `${namespace}/${name}: ${status}`;
 
+export const PodLink = ({ pod }: { pod: ShownPod }): VNode => <a href={podHref(pod)}>{pod.name}</a>;
+
 export const NodeLink = ({ name }: { name: string }): VNode =>
   (name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>);
 
 export function PodTable({ pods, nowMs, uses }: Pods & { nowMs: number; uses?: readonly PodUse[] }): VNode {
-  if (pods.length === 0) return <Empty title="No pods">There are none here that your roles let you list.</Empty>;
+  if (pods.length === 0) return <NoneListed title="No pods" isFiltered={false} />;
   const used = (pod?: ShownPod): Record<string, string> => (uses === undefined ? {}
     : useTexts(uses.find(({ namespace, name }) => namespace === pod?.namespace && name === pod.name)));
   return (
     <Table columns={['Pod', 'Status', 'Namespace', 'Node', ...Object.keys(used()), 'Restarts', 'Age']}>
       {pods.map((pod) => (
         <tr key={podHref(pod)}>
-          <td><a href={podHref(pod)}>{pod.name}</a></td>
+          <td><PodLink pod={pod} /></td>
           <td><Status {...pod} /></td>
           <td>{pod.namespace}</td>
           <td><NodeLink name={pod.node} /></td>

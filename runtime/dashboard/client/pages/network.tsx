@@ -1,0 +1,68 @@
+// The Services and Ingresses.
+
+import type { VNode } from 'preact';
+import type { IngressView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import { qualifiedName } from '../data/format.ts';
+import type { Marked, PageProps } from '../data/view.ts';
+import { Filters, matches } from '../parts/filters.tsx';
+import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
+import { NoneListed } from '../parts/notices.tsx';
+
+export function NetworkPage({ view, route }: PageProps): VNode {
+  const { services = [], ingresses = [] } = view.workloads;
+  const shownServices = services.filter(({ name }) => matches(route, name));
+  const shownIngresses = ingresses.filter(({ name }) => matches(route, name));
+  return (
+    <>
+      <Heading title="Network" tools={<Filters view={view} route={route} />}>How clients reach the pods.</Heading>
+      <Card title="Services">
+        {shownServices.length === 0 ? <NoneListed title="No Services" isFiltered={services.length > 0} /> : (
+          <Table columns={['Name', 'Status', 'Namespace', 'Type', 'Address', 'External', 'Ports']}>
+            {shownServices.map((service) => <ServiceRow key={qualifiedName(service)} service={service} />)}
+          </Table>
+        )}
+      </Card>
+      <Card title="Ingresses">
+        {shownIngresses.length === 0 ? <NoneListed title="No Ingresses" isFiltered={ingresses.length > 0} /> : (
+          <Table columns={['Name', 'Status', 'Namespace', 'Class', 'Address', 'Routes']}>
+            {shownIngresses.map((ingress) => <IngressRow key={qualifiedName(ingress)} ingress={ingress} />)}
+          </Table>
+        )}
+      </Card>
+    </>
+  );
+}
+
+function markOf({ endpoints, cause }: ServiceView): Marked {
+  if (endpoints === null) return { status: '–', tone: cause === '' ? 'idle' : 'warn' };
+  const status = `${endpoints.ready}/${endpoints.total} ready`;
+  if (endpoints.ready === 0) return { status, tone: 'bad' };
+  return { status, tone: cause === '' && endpoints.ready === endpoints.total ? 'good' : 'warn' };
+}
+
+const ServiceRow = ({ service }: { service: ServiceView }): VNode => (
+  <tr>
+    <td>{service.name}</td>
+    <td><StatusWithCause {...markOf(service)} cause={service.cause} /></td>
+    <td>{service.namespace}</td>
+    <td>{service.type}</td>
+    <td>{service.address || '–'}</td>
+    <td><Lines lines={service.external} /></td>
+    <td><Lines lines={service.ports} /></td>
+  </tr>
+);
+
+function IngressRow({ ingress: { name, namespace, className, addresses, routes, cause } }: { ingress: IngressView }): VNode {
+  const mark: Marked = routes.some((route) => route.cause !== '') ? { status: 'Broken route', tone: 'bad' }
+    : cause === '' ? { status: 'Ready', tone: 'good' } : { status: 'No address', tone: 'warn' };
+  return (
+    <tr>
+      <td>{name}</td>
+      <td><StatusWithCause {...mark} cause={cause} /></td>
+      <td>{namespace}</td>
+      <td>{className || '–'}</td>
+      <td><Lines lines={addresses} /></td>
+      <td><Lines lines={routes.map(({ host, path, backend }) => `${host || '*'}${path} → ${backend}`)} /></td>
+    </tr>
+  );
+}
