@@ -7,6 +7,7 @@ import { gunzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { endpointOf } from '../../bench/rest.ts';
+import { readProtobuf } from '../../cluster/api/decoding/protobuf/read.ts';
 import type { ConfigMap } from '../../cluster/objects/types.ts';
 import { limits } from '../../cluster/limits.ts';
 import { clusterTests } from './cluster.ts';
@@ -38,6 +39,24 @@ onPeers('a slow reader of a large list holds up nobody, and gets the list as it 
     assert.ok(zipped.length < valueChars, `${zipped.length} bytes`);
     const { items } = JSON.parse(gunzipSync(zipped).toString()) as { items: ConfigMap[] };
     assert.equal(items, now.items);
+  } finally {
+    session.destroy();
+  }
+});
+
+onPeers('a client that accepts only protobuf gets lists, refusals and watches in it', async ({ peers: [peer] }) => {
+  const { endpoint, identity } = endpointOf(peer), accept = 'application/vnd.kubernetes.protobuf';
+  const session = connect(`https://${endpoint.host}:${endpoint.port}`, identity).on('error', () => undefined);
+  const ask = (target) => session.request({ ':path': target, accept });
+  try {
+    const { items } = await peer.api.json('GET', path);
+    assert.equal(readProtobuf(await read(ask(path))).items, items.map(({ apiVersion: _, kind: __, ...item }) => item));
+    assert.is(readProtobuf(await read(ask(`${path}/none`))).reason, 'NotFound');
+    assert.is(readProtobuf(await read(ask('/apis'))).kind, 'APIGroupList');
+    const frame = await read(ask(`${path}?watch=1&timeoutSeconds=1&fieldSelector=metadata.name=large-1`));
+    assert.is(frame.readUInt32BE(), frame.length - 4);
+    assert.is(frame.subarray(6, 11).toString(), 'ADDED');
+    assert.is(readProtobuf(frame.subarray(frame.indexOf('k8s\0'))).data.text.length, valueChars);
   } finally {
     session.destroy();
   }

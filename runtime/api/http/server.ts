@@ -23,6 +23,7 @@ import { createCallers } from './callers.ts';
 import { isDashboardPage, serveDashboardPage } from './dashboard-page.ts';
 import { http1Exchange, http2Exchange } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
+import { withProtobufAnswers } from './protobuf-answers.ts';
 import type { Revocations } from './revocation.ts';
 import { createStreamClients } from './streams/clients.ts';
 import type { UpgradeExchange } from './streams/upgrade.ts';
@@ -103,7 +104,7 @@ export function createClients(
       exchange.answer(failure(401, 'Unauthorized', 'Unauthorized'));
       return callers.answered(exchange, 401);
     }
-    const sender = { exchange, upgrade, path, query, known, token };
+    const sender = { exchange: upgrade === null ? withProtobufAnswers(exchange) : exchange, upgrade, path, query, known, token };
     if (token === null || issuer?.hasIssued(token) !== true) return accept(sender);
     let isGone = false;
     exchange.onClose(() => { isGone = true; });

@@ -1,6 +1,6 @@
 // Kubernetes' protobuf encoding, as far as an API server must read it: clients written in Go, kubectl's
 // `create` among them, send it unasked. It is read by the tables of all kinds and comes out as the JSON that
-// the same object would have. Answers are never in it: every client that sends it takes JSON as well.
+// the same object would have. `objects.ts` writes it.
 //
 // What always holds: bytes that make no sense are refused, and so is a field with a value but no name here.
 // Source: Kubernetes API Concepts, "Protobuf encoding"; the Go types' own JSON encodings.
@@ -40,7 +40,7 @@ export function readProtobuf(body: Uint8Array): Json | ProtobufRefusal {
 
 class UnknownKind extends Error {}
 
-const magic = [0x6b, 0x38, 0x73, 0x00];
+export const magic = [0x6b, 0x38, 0x73, 0x00];
 const isEnveloped = (body: Uint8Array): boolean => magic.every((byte, at) => body[at] === byte);
 
 function readObject(body: Uint8Array, depth: number): JsonObject {
@@ -58,7 +58,7 @@ const inEveryGroup = [
   'WatchEvent',
 ];
 
-function definitionOfKind(given: string, kind: string): Definition | null {
+export function definitionOfKind(given: string, kind: string): Definition | null {
   // Older clients evict in a version of which nothing else is left; its message is the same.
   const apiVersion = kind === 'Eviction' && given === 'policy/v1beta1' ? 'policy/v1' : given;
   const cut = apiVersion.indexOf('/'), group = cut < 0 ? '' : apiVersion.slice(0, cut);

@@ -1,7 +1,6 @@
 // Messages of Protocol Buffers, written from their end to their beginning: by the time that a length is due,
 // what it measures is there. Whoever writes several fields therefore writes the last one first.
 //
-// What always holds: numbers are whole and not negative, or doubles.
 // Source: the encoding of Protocol Buffers.
 
 import { assert } from '../../../assert.ts';
@@ -25,7 +24,10 @@ export function enclose(to: Message, number: number, put: () => void): void {
 const encoder = new TextEncoder();
 
 export function putText(to: Message, number: number, text: string): void {
-  const bytes = encoder.encode(text);
+  putBytes(to, number, encoder.encode(text));
+}
+
+export function putBytes(to: Message, number: number, bytes: Uint8Array): void {
   makeRoom(to, bytes.length);
   to.at -= bytes.length;
   to.bytes.set(bytes, to.at);
@@ -35,6 +37,19 @@ export function putText(to: Message, number: number, text: string): void {
 
 export function putWhole(to: Message, number: number, value: number): void {
   putVarint(to, value);
+  putVarint(to, number * 8);
+}
+
+/** Any int64. A negative one takes ten bytes, as its two's complement. */
+export function putInteger(to: Message, number: number, value: number): void {
+  if (Number.isSafeInteger(value) && value >= 0) return putWhole(to, number, value);
+  const bytes: number[] = [];
+  let rest = value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt.asUintN(64, BigInt(value));
+  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) + 0x80);
+  bytes.push(Number(rest));
+  makeRoom(to, bytes.length);
+  to.at -= bytes.length;
+  to.bytes.set(bytes, to.at);
   putVarint(to, number * 8);
 }
 
