@@ -30,6 +30,7 @@ import { strandedController } from './controllers/job/stranded.ts';
 import { ttlController } from './controllers/job/ttl.ts';
 import { namespaceController } from './controllers/namespace.ts';
 import { portConflictsController } from './controllers/network/port-conflicts.ts';
+import { dnsServiceController } from './controllers/network/dns-service.ts';
 import { healthCheckPortsController } from './controllers/network/health-check-ports.ts';
 import { createFloatingIpController } from './controllers/network/floating-ips.ts';
 import { createLoadBalancerController } from './controllers/network/load-balancer.ts';
@@ -118,6 +119,7 @@ const definitions: readonly ControllerDefinition[] = [
   endpointsController,
   endpointsMirrorController,
   nodeSubnetsController,
+  dnsServiceController,
   healthCheckPortsController,
   portConflictsController,
   disruptionController,

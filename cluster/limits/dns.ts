@@ -3,6 +3,8 @@
 export const dnsLimits = {
   /** Nameservers in a resolv.conf. The C library ignores any further ones. */
   nameserversMax: 3,
+  /** Nodes behind the Service kube-dns. Few programs use it, and every node is told when they change. */
+  serviceEndpointsMax: 3,
   /** Search domains in a resolv.conf, and their total characters. Both are Kubernetes' limits. */
   searchesMax: 32,
   searchCharactersMax: 2_048,

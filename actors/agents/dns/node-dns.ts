@@ -39,7 +39,8 @@ export function withStandby(
   return unready === null ? [own] : [own, unready];
 }
 
-function serverOf(node: Node): string | null {
+/** The address of a node's DNS server on the pod network. */
+export function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);
   const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
   return subnet === null || runsProcesses ? null : firstAddress(subnet);

@@ -102,7 +102,8 @@ export function createToldOracle(report: Report): ToldOracle {
         const { resource } = splitKey(change.key);
         if (change.type === 'DELETED') continue;
         if (resource === resources.podDisruptionBudgets) checkBudget(change);
-        else if (resource === resources.endpoints) checkEndpoints(change);
+        // The slice of kube-dns follows its Endpoints, not the other way round.
+        else if (resource === resources.endpoints && !change.object.metadata.labels?.['shoal.dev/cluster-dns']) checkEndpoints(change);
       }
       noteBudgets(state, changes);
       noteOffers(state, changes);

@@ -62,7 +62,7 @@ export function dependencyFinder(objects: readonly KubeObject[]): DependencyFind
       .flatMap((host) => serviceAt(namespace, host) ?? [])
       .filter((service) => !isOwn(service) && behindAlias(service).spec.selector !== undefined);
     const dns = mentioned.length > 0 ? services.get(clusterDns) : undefined;
-    return { found: dependencies([...mentioned, ...dns === undefined || isOwn(dns) ? [] : [dns]], 'inferred'), missing: [] };
+    return { found: dependencies([...mentioned, ...dns?.spec.selector === undefined || isOwn(dns) ? [] : [dns]], 'inferred'), missing: [] };
   };
 }
 

@@ -58,9 +58,10 @@ export function applicationTests(test) {
     assert.equal(members.map((pod) => pod.spec.nodeName), ['host-1', 'host-2', 'host-3']);
     const urls = 'db-0.db:8080 db-2.db.default.svc:8080 primary:8080 agent/settings/colour';
     const script = `for url in ${urls}; do wget -qO- http://$url; done
+      for server in 10.96.0.10 kube-dns.kube-system; do nslookup -type=a agent.default.svc.cluster.local $server | grep -c ^Name; done
       nslookup -type=srv _http._tcp.db.default.svc.cluster.local | grep -c 'service = .* 8080 db-'`;
     for (const { name } of agents) {
-      await eventually(`lookups from ${name}`, () => shell(cluster, name, script), 'db-0\ndb-2\ndb-1\nblue\n3');
+      await eventually(`lookups from ${name}`, () => shell(cluster, name, script), 'db-0\ndb-2\ndb-1\nblue\n1\n1\n3');
     }
   });
 
