@@ -24,6 +24,9 @@ export async function whilePaused(pids: readonly number[], signal: AbortSignal, 
   }
 }
 
+/** Any other failure, such as a lack of file descriptors, says nothing about whether the process has stopped. */
+const isGone = (error: unknown): boolean => ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');
+
 function send(pid: number, signal: NodeJS.Signals): boolean {
   try {
     return process.kill(pid, signal);
@@ -38,7 +41,8 @@ function statOf(path: string): string[] {
   try {
     const text = readFileSync(`${path}/stat`, 'utf8');
     return text.slice(text.lastIndexOf(')') + 2).split(' ', 2);
-  } catch {
+  } catch (error) {
+    if (!isGone(error)) throw error;
     return [];
   }
 }
@@ -46,7 +50,8 @@ function statOf(path: string): string[] {
 function hasStopped(pid: number): boolean {
   try {
     return readdirSync(`/proc/${pid}/task`).every((thread) => 'TtZX'.includes(statOf(`/proc/${pid}/task/${thread}`)[0] ?? 'X'));
-  } catch {
+  } catch (error) {
+    if (!isGone(error)) throw error;
     return true;
   }
 }
