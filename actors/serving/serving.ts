@@ -35,6 +35,7 @@ import { dashboardPrefix } from './dashboard/routes.ts';
 import { createFairness, headersOf, place } from './fairness.ts';
 import type { Flows } from './flows.ts';
 import { createForwarding } from './forwarding.ts';
+import { paceLargeBodies } from './large-bodies.ts';
 import type { Proxies } from './proxies.ts';
 import type { LogStreams } from './streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
@@ -89,6 +90,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
   const answering = createSlicing(), contention = createContention(core.defer), forwarding = createForwarding(core);
   const auditing = createAuditing(core), fairness = createFairness(core), { figures } = parts;
+  const paced = paceLargeBodies(core);
 
   function request(incoming: ApiRequest): void {
     if (live.size >= limits.requestsInFlightMax + parts.watches.count() + parts.proxies.count()) {
@@ -148,7 +150,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
       case 'linearizable': return parts.reads.read((result) => {
         const isRefused = result === 'stale' && !isWrite(incoming) && !mayReadStale(core, incoming);
         if (isRefused) respond(incoming.id, notCurrent());
-        else evaluate(incoming, result);
+        else paced(incoming, () => evaluate(incoming, result));
       });
       case 'at-least': return parts.reads.waitFor(index(need.revision), (result) => {
         if (result === 'fresh') evaluate(incoming, isCutOff() ? 'stale' : 'fresh');

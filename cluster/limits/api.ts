@@ -35,8 +35,6 @@ export const apiLimits = {
   patchOperationsMax: 10_000,
   /** Bytes of a fieldManager, and managers of updates that an object tells apart: as in Kubernetes. */
   fieldManagerBytesMax: 128,
-  /** Path elements whose one form is remembered. */
-  elementsKnownMax: 4_096,
   updateManagersMax: 10,
   warningsMax: 20,
   /** Characters of one warning: a header must stay small. */
@@ -56,6 +54,12 @@ export const apiLimits = {
   answerSilenceMsMax: 30_000, answerMsMax: 600_000,
   /** Answers in slices under way on one peer: each holds on to the state that it is of. */
   slicedAnswersMax: 256, slicedAnswersPerFlowMax: 64,
+  /** Time in one turn of the event loop for new reads, as much for new writes, and for the slices of all answers. */
+  requestsPerTurnMs: 8, slicesPerTurnMs: 2,
+  /** A request this large can take tens of milliseconds to evaluate. */
+  largeBodyBytesMin: 32 * 1024,
+  /** Pause between two long pieces of work, in which small requests are served from start to finish. */
+  heavyWorkPauseMs: 2,
   /** Longer answers are compressed for clients that take gzip, as in Kubernetes. */
   gzipCharsMin: 128 * 1024,
   /** Objects that one command of a deletecollection deletes; what is left is deleted by the next. */

@@ -6,7 +6,6 @@
 // their texts are; and texts have one order, which is that of Kubernetes' own.
 // Source: Kubernetes, "Server-Side Apply", and the FieldsV1 format of structured-merge-diff, by what it does.
 
-import { limits } from '../../limits.ts';
 import type { Json, JsonObject } from '../../objects/json.ts';
 import { memoize } from '../../memoize.ts';
 
@@ -18,11 +17,14 @@ export const valueElement = (value: Scalar): string => `v:${goJson(value)}`;
 /** `keys`: names with their values; they are put in order here. */
 export function keyElement(keys: readonly (readonly [string, Scalar])[]): string {
   const sorted = keys.length < 2 ? keys : [...keys].sort(([a], [b]) => compareText(a, b));
-  return `k:{${sorted.map(([name, value]) => `${goJson(name)}:${goJson(value)}`).join(',')}}`;
+  let text = '';
+  for (const [name, value] of sorted) text += `${text === '' ? '' : ','}${goJson(name)}:${goJson(value)}`;
+  return `k:{${text}}`;
 }
 
 /** JSON as Go's encoder writes it: what HTML could take for markup is escaped. */
 export function goJson(value: Scalar): string {
+  if (typeof value === 'string' && /^[\w./-]*$/.test(value)) return `"${value}"`;
   const text = JSON.stringify(value);
   return typeof value === 'string' && /[<>&\u2028\u2029]/.test(value)
     ? text.replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`) : text;
@@ -32,17 +34,6 @@ export function goJson(value: Scalar): string {
 export function normalElement(text: string): string | null | undefined {
   if (text.charCodeAt(1) !== 0x3a) return undefined;
   if (text.charCodeAt(0) === 0x66) return text;
-  if (known.has(text)) return known.get(text);
-  const normal = normalOf(text);
-  if (known.size >= limits.elementsKnownMax) known.clear();
-  known.set(text, normal);
-  return normal;
-}
-
-/** The same few keys and values come again and again, and reading them takes longer than all else. */
-const known = new Map<string, string | null | undefined>();
-
-function normalOf(text: string): string | null | undefined {
   switch (text.charAt(0)) {
     case 'i': return /^i:-?\d{1,15}$/.test(text) ? `i:${Number(text.slice(2))}` : undefined;
     case 'v': {
@@ -93,8 +84,21 @@ export function compareElements(a: string, b: string): number {
   switch (kind) {
     case 'i': return Number(a.slice(2)) - Number(b.slice(2));
     case 'v': return compareScalars(scalarOf(a), scalarOf(b));
-    default: return compareKeys(keysOf(a) ?? [], keysOf(b) ?? []);
+    default: return orderInString(a, b) ?? compareKeys(keysOf(a) ?? [], keysOf(b) ?? []);
   }
+}
+
+/** Most keys first differ within a string of plain characters, which decides without parsing them. Else null. */
+function orderInString(a: string, b: string): number | null {
+  const quote = 0x22, backslash = 0x5c;
+  let isInString = false;
+  for (let at = 0; at < a.length; at++) {
+    const x = a.charCodeAt(at), y = b.charCodeAt(at);
+    if (x === backslash || y === backslash || isSurrogate(x) || isSurrogate(y)) return null;
+    if (x !== y) return !isInString ? null : x === quote ? -1 : y === quote ? 1 : x - y;
+    if (x === quote) isInString = !isInString;
+  }
+  return null;
 }
 
 function scalarOf(text: string): Scalar {

@@ -6,12 +6,13 @@
 // Source: apimachinery util/managedfields, by what it does.
 
 import { limits } from '../../limits.ts';
+import { memoize } from '../../memoize.ts';
 import { parseTime } from '../../objects/time.ts';
 import { compareText } from './elements.ts';
 import { isEmpty, readFields, sameFields, union } from './fields.ts';
 import type { Fields } from './fields.ts';
 import { isObject } from '../../objects/json.ts';
-import type { Json } from '../../objects/json.ts';
+import type { Json, JsonObject } from '../../objects/json.ts';
 
 /** One entry, its fields in the order in which Kubernetes shows them. */
 export interface Managed {
@@ -60,17 +61,6 @@ export const withFields = ({ subresource, ...entry }: Managed, fieldsV1: Fields)
 /** The entries; null where they are not as they must be. */
 export function readManagers(value: readonly unknown[] | undefined): Managers | null {
   if (value === undefined) return noManagers;
-  // One write asks for those of one object several times.
-  if (lastRead.value === value) return lastRead.managers;
-  const managers = read(value);
-  lastRead = { value, managers };
-  return managers;
-}
-
-let lastRead: { readonly value: readonly unknown[] | null; readonly managers: Managers | null } =
-  { value: null, managers: null };
-
-function read(value: readonly unknown[]): Managers | null {
   const managers = new Map<string, Managed>();
   for (const each of value) {
     const entry = readEntry(each as Json);
@@ -80,12 +70,15 @@ function read(value: readonly unknown[]): Managers | null {
   return managers;
 }
 
+/** A set lives on through the revisions of its object, and similar objects share it, so it is checked only once. */
+const readSet = memoize((set: JsonObject) => readFields(set));
+
 function readEntry(value: Json): Managed | null {
   if (!isObject(value)) return null;
   const { manager, operation, apiVersion, time, fieldsType, fieldsV1, subresource } = value;
   if (operation !== 'Apply' && operation !== 'Update') return null;
   if (typeof apiVersion !== 'string' || apiVersion === '' || fieldsType !== 'FieldsV1') return null;
-  const fields = readFields(fieldsV1);
+  const fields = isObject(fieldsV1) ? readSet(fieldsV1) : readFields(fieldsV1);
   if (fields === null) return null;
   return {
     ...typeof manager === 'string' && manager !== '' ? { manager } : {}, operation, apiVersion,

@@ -2,9 +2,10 @@
 // apply changes one.
 //
 // What always holds: nothing goes by merging; in a list of items the configuration's order holds among what
-// it names, and the others stay where they stood; what a merge does not touch is shared with the live object.
+// it names, and the others stay where they stood; what a merge does not change is shared with the live object.
 // Source: structured-merge-diff, typed (Merge, RemoveItems), by what they do.
 
+import { sameContent } from '../../canonical.ts';
 import type { ListSchema, Schema } from '../model/resource.ts';
 import { fieldElement } from './elements.ts';
 import { below, isEmpty, isIn, leaf, noFields, nodeOf, stepsOf } from './fields.ts';
@@ -19,21 +20,24 @@ export function merge(live: Json | undefined, applied: Json | undefined, schema:
   const kind = kindOf(applied, schema);
   // A configuration that says null of a structure or of a list takes nothing from it.
   if (applied === null && kind !== 'whole' && live !== null) return live;
-  if (kind === 'whole' || kindOf(live, schema) !== kind) return applied;
+  if (kind === 'whole') return sameContent(live, applied) ? live : applied;
+  if (kindOf(live, schema) !== kind) return applied;
   return kind === 'items' ? mergeItems(listIn(live), listIn(applied), schema as ListSchema)
     : mergeFields(objectIn(live), objectIn(applied), schema);
 }
 
 function mergeFields(live: JsonObject, applied: JsonObject, schema: Schema): Json {
-  const merged = new Map<string, Json>(Object.entries(live));
+  let merged: Map<string, Json> | null = null;
   for (const name of Object.keys(applied)) {
     const known = fieldSchema(schema, name), before = Object.hasOwn(live, name) ? live[name] : undefined;
-    if (known !== null) merged.set(name, merge(before, applied[name] ?? null, known));
+    const after = known === null ? before : merge(before, applied[name] ?? null, known);
+    if (after !== before) (merged ??= new Map(Object.entries(live))).set(name, after ?? null);
   }
-  return Object.fromEntries(merged);
+  return merged === null ? live : Object.fromEntries(merged);
 }
 
 function mergeItems(live: readonly Json[], applied: readonly Json[], schema: ListSchema): Json {
+  if (sameContent(live, applied)) return live;
   const elements = live.map((item) => elementOf(item, schema));
   const wanted = applied.map((item) => elementOf(item, schema));
   const lives = itemsByElement(live, schema), given = new Set(wanted);
@@ -64,7 +68,7 @@ function mergeItems(live: readonly Json[], applied: readonly Json[], schema: Lis
       takeApplied(next);
     }
   }
-  return merged;
+  return merged.length === live.length && merged.every((item, at) => item === live[at]) ? live : merged;
 }
 
 function elementOf(item: Json, schema: ListSchema): string {

@@ -58,7 +58,7 @@ const lastVerbs: readonly string[] = ['delete', 'deletecollection', 'get', 'list
 function kindOf(
   definition: CustomResourceDefinition, version: CustomVersion, storage: CustomVersion,
 ): Resource {
-  const { spec, status } = definition, { acceptedNames: names = {} } = status ?? {};
+  const { metadata, spec, status } = definition, { acceptedNames: names = {} } = status ?? {};
   const { group = '', scope } = spec;
   const { plural = '', kind = '', singular = '', listKind = `${kind}List` } = names;
   const schema = version.schema?.openAPIV3Schema ?? openSchema;
@@ -86,7 +86,7 @@ function kindOf(
     ...conversion === null ? {} : { conversion },
     get storage() { return kept; },
     hasGeneration: true,
-    custom: true, published: publishedAs(group, version, kind),
+    custom: true, published: { ...publishedAs(group, version, kind), revision: `${metadata.uid}/${metadata.resourceVersion}` },
     deprecation: warningOf(version, kind, apiVersion),
   };
   const kept: Storage = storageOf(resource, `${group}/${storage.name}`, apiVersion, schema);

@@ -13,7 +13,6 @@ import type { Problem } from '../../protocol/status.ts';
 import type { Json, ParsedBody } from '../../objects/json.ts';
 import { isYamlError, readYaml } from '../../objects/yaml.ts';
 import type { YamlPath } from '../../objects/yaml.ts';
-import { memoize } from '../../memoize.ts';
 
 export type { Json, JsonObject, ParsedBody } from '../../objects/json.ts';
 export { isObject } from '../../objects/json.ts';
@@ -22,9 +21,10 @@ const textTypes = 'application/json, application/yaml';
 const offered = `${textTypes}, ${protobufType}`;
 
 /** The media type of a content-type header, without its parameters. */
-export const mediaType = (header: string | undefined): string => withoutParameters(header ?? '');
-
-const withoutParameters = memoize((header) => header.split(';')[0]?.trim().toLowerCase() ?? '');
+export function mediaType(header: string | undefined = ''): string {
+  const cut = header.indexOf(';');
+  return (cut < 0 ? header : header.slice(0, cut)).trim().toLowerCase();
+}
 
 export function parseBody(body: Uint8Array | null, contentType: string | undefined): ParsedBody | Problem {
   const type = mediaType(contentType);
@@ -79,9 +79,11 @@ function repeatedKeys(body: Uint8Array, duplicates: readonly string[]): string {
 
 const notUtf8 = (): Problem => badRequest('the request body is not valid UTF-8');
 
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
 function textOf(body: Uint8Array): string | null {
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(body);
+    return utf8.decode(body);
   } catch {
     return null;
   }

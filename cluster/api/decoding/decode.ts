@@ -3,7 +3,8 @@
 //
 // What always holds: what comes out holds only fields that the schema knows; a field that is null is one that
 // is not there, and so is one that is zero or empty, but where Go writes those too; a time is in UTC, with as
-// many digits as Kubernetes gives it.
+// many digits as Kubernetes gives it. Parts that need no change are returned as they are, not copied, so a patched
+// object still shares them with the stored one.
 // Source: Kubernetes, "Field validation"; the wording is that of its Go decoder.
 
 import { unreachable } from '../../assert.ts';
@@ -85,45 +86,58 @@ function base64Of(text: string): string | null {
 
 function checkList(value: Json, of: Schema, owner: string, checking: Checking): Json | undefined {
   if (!Array.isArray(value)) return mistyped(value, `[]${goType(of)}`, owner, checking);
-  const items: Json[] = [];
-  for (const [at, item] of (value as readonly Json[]).entries()) {
+  const given = value as readonly Json[];
+  let items: Json[] | null = null;
+  for (let at = 0; at < given.length; at++) {
     checking.path.push(at);
-    items.push(check(item, of, owner, checking) ?? zeroOf(of));
+    const item = check(given[at] ?? null, of, owner, checking) ?? zeroOf(of);
     checking.path.pop();
     if (checking.error !== null) return undefined;
+    if (!Object.is(item, given[at])) (items ??= [...given])[at] = item;
   }
-  return items;
+  return items ?? given;
 }
 
 function checkMap(value: Json, of: Schema, owner: string, checking: Checking): Json | undefined {
   if (!isObject(value)) return mistyped(value, `map[string]${goType(of)}`, owner, checking);
-  const fields: Record<string, Json> = {};
+  let fields: Record<string, Json> | null = null;
   for (const name of Object.keys(value)) {
+    const given = value[name];
     checking.path.push(name);
-    fields[name] = check(value[name] ?? null, of, owner, checking) ?? zeroOf(of);
+    const field = check(given ?? null, of, owner, checking) ?? zeroOf(of);
     checking.path.pop();
     if (checking.error !== null) return undefined;
+    if (!Object.is(field, given)) (fields ??= { ...value })[name] = field;
   }
-  return fields;
+  return fields ?? value;
 }
 
 function checkObject(
   value: Json, schema: ObjectSchema, owner: string, checking: Checking,
 ): Json | undefined {
   if (!isObject(value)) return mistyped(value, goType(schema), owner, checking);
-  const fields: Record<string, Json> = {}, self = schema.name?.slice(schema.name.lastIndexOf('.') + 1) ?? owner;
-  for (const name of Object.keys(value)) {
-    const known = Object.hasOwn(schema.fields, name) ? schema.fields[name] : undefined;
+  const names = Object.keys(value), self = schema.name ?? owner;
+  let fields: Record<string, Json> | null = null;
+  for (const name of names) {
+    const known = Object.hasOwn(schema.fields, name) ? schema.fields[name] : undefined, given = value[name] ?? null;
     checking.path.push(name);
-    if (known === undefined) {
-      if (checking.unknown.length < limits.complaintsMax) checking.unknown.push(pathOf(checking, true));
-    } else {
-      const field = check(value[name] ?? null, known, self, checking);
-      if (field !== undefined && !isAbsent(field, name, known, schema)) fields[name] = field;
-    }
+    const field = known === undefined ? unknownField(checking) : check(given, known, self, checking);
     checking.path.pop();
     if (checking.error !== null) return undefined;
+    const isKept = known !== undefined && field !== undefined && !isAbsent(field, name, known, schema);
+    if (!isKept || !Object.is(field, given)) fields ??= picked(value, names.slice(0, names.indexOf(name)));
+    if (isKept && fields !== null) fields[name] = field;
   }
+  return fields ?? value;
+}
+
+function unknownField(checking: Checking): undefined {
+  if (checking.unknown.length < limits.complaintsMax) checking.unknown.push(pathOf(checking, true));
+}
+
+function picked(value: JsonObject, names: readonly string[]): Record<string, Json> {
+  const fields: Record<string, Json> = {};
+  for (const name of names) fields[name] = value[name] ?? null;
   return fields;
 }
 
@@ -171,16 +185,18 @@ function checkTime(value: Json, micro: boolean, owner: string, checking: Checkin
 function mistyped(
   value: Json, type: string, owner: string, checking: Checking, what = jsonType(value),
 ): undefined {
-  const path = pathOf(checking, false), field = path === '' ? 'value' : `struct field ${owner}.${path}`;
+  const path = pathOf(checking, false), field = path === '' ? 'value' : `struct field ${shortName(owner)}.${path}`;
   checking.error ??= `cannot unmarshal ${what} into Go ${field} of type ${type}`;
   return undefined;
 }
 
 function fails(why: string, owner: string, checking: Checking, given = 'string'): undefined {
-  const field = `${owner}.${pathOf(checking, false)}`;
+  const field = `${shortName(owner)}.${pathOf(checking, false)}`;
   checking.error ??= `cannot unmarshal ${given} into Go struct field ${field}: ${why}`;
   return undefined;
 }
+
+const shortName = (type: string): string => type.slice(type.lastIndexOf('.') + 1);
 
 /** `spec.containers[0].image`; Go names no positions. */
 function pathOf({ path }: Checking, positions: boolean): string {

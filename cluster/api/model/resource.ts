@@ -108,6 +108,8 @@ export interface Resource {
   /** For a kind that no table has: the definition that OpenAPI publishes, of version 2 or 3, and its name. */
   readonly published?: {
     readonly name: string;
+    /** Changes whenever the definition does, which lets a document's hash be known without making it. */
+    readonly revision?: string;
     readonly definition: (generation: 2 | 3) => Readonly<Record<string, unknown>>;
   };
   readonly columns: readonly Column[];

@@ -22,10 +22,11 @@ export interface Bodies { read(exchange: Exchange, isKnown: boolean, done: Done)
 export function createBodies(): Bodies {
   const known = { bytes: 0, max: limits.bodiesBytesMax };
   const unknown = { bytes: 0, max: limits.unprovenBodiesBytesMax };
-  const turns = createTurns();
+  // Reads have a queue of their own, so that they never wait behind a row of large writes.
+  const reads = createTurns(), writes = createTurns();
 
   function read(exchange: Exchange, isKnown: boolean, done: Done): void {
-    const all = isKnown ? known : unknown;
+    const all = isKnown ? known : unknown, isRead = exchange.method === 'GET' || exchange.method === 'HEAD';
     let parts: Buffer[] = [], bytes = 0, settled = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const release = (): readonly Buffer[] => {
@@ -42,14 +43,14 @@ export function createBodies(): Bodies {
     };
     const whole = (): void => {
       clearTimeout(timer);
-      turns.take(() => {
+      (isRead ? reads : writes).take(() => {
         if (settled) return;
         const held = release();
         done(held.length > 1 ? Buffer.concat(held) : held[0] ?? null, null);
       });
     };
     exchange.onClose(() => { if (!settled) release(); });
-    if (exchange.method === 'GET' || exchange.method === 'HEAD') return whole();
+    if (isRead) return whole();
     // The body stays unread until the request is authorized, and then streams to the backend or to disk.
     if (isProxyPath(exchange.target) || isBlobUpload(exchange.target)) return whole();
     timer = setTimeout(() => refuse(tooSlow()), limits.bodyMsMax);

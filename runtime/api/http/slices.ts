@@ -1,4 +1,4 @@
-// A large answer on its way to its client: pulled slice by slice, one in each turn of the event loop, and
+// A large answer on its way to its client: pulled slice by slice, at most one in each turn of the event loop, and
 // only while little of it waits for the client; compressed, where the client takes gzip, on another thread.
 //
 // What always holds: between two slices whatever else is due has its turn; no more than
@@ -10,6 +10,10 @@ import type { Gzip } from 'node:zlib';
 import type { Slices } from '../../../cluster/protocol/request.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Exchange } from './exchange.ts';
+import { createTurns } from './turns.ts';
+
+/** Shared by all answers: however many are under way, a turn of the event loop stays short. */
+const turns = createTurns(undefined, limits.slicesPerTurnMs);
 
 export interface Pull {
   /** Nothing is pulled or written any more. */
@@ -50,14 +54,14 @@ export function pull(
     }
     if (next.value.length === 0) progressMs = performance.now();
     else sink.write(next.value);
-    setImmediate(turn);
+    turns.defer(turn);
   }
   /** The client, or its connection, has taken some. */
   function taken(): void {
     progressMs = performance.now();
     if (!idle || over) return;
     idle = false;
-    setImmediate(turn);
+    turns.defer(turn);
   }
   function stop(): void {
     if (over) return;
@@ -65,7 +69,7 @@ export function pull(
     clearInterval(watchdog);
     slices.return();
   }
-  setImmediate(turn);
+  turns.defer(turn);
   return {
     stop() {
       stop();

@@ -1,13 +1,18 @@
-// Work that came all at once, done over several turns of the event loop: a thousand requests that arrive
-// together must not keep the peer from hearing its leader, nor its timers from being in time.
-// What always holds: work is done in the order in which it came; of each turn no more than `sliceMs`, and the
-// rest of one piece, go into it; what comes alone is done at once.
+// Spreads work that arrives all at once over several turns of the event loop. A thousand simultaneous requests must
+// not keep the peer from hearing its leader, or a small read from being answered.
+//
+// Work runs in the order of its arrival. It takes at most `sliceMs` of each turn, plus the rest of one piece.
 
-export interface Turns { take(work: () => void): void }
+import { limits } from '../../../cluster/limits.ts';
 
-const sliceMs = 8;
+export interface Turns {
+  /** Runs at once if nothing waits and this turn has time left. */
+  take(work: () => void): void;
+  /** Runs in a later turn. */
+  defer(work: () => void): void;
+}
 
-export function createTurns(nowMs: () => number = () => performance.now()): Turns {
+export function createTurns(nowMs: () => number = () => performance.now(), sliceMs: number = limits.requestsPerTurnMs): Turns {
   const waiting: (() => void)[] = [];
   let spentMs = 0, scheduled = false;
 
@@ -21,15 +26,23 @@ export function createTurns(nowMs: () => number = () => performance.now()): Turn
     scheduled = true;
   }
   function turn(): void {
-    scheduled = false;
+    const isOverdrawn = spentMs > 2 * sliceMs;
     spentMs = 0;
-    while (waiting.length > 0 && spentMs < sliceMs) run(waiting.shift() as () => void);
+    // A small request needs several turns from its first byte to its last. They shouldn't each hold a long piece.
+    if (isOverdrawn && waiting.length > 0) return void setTimeout(turn, limits.heavyWorkPauseMs);
+    scheduled = false;
+    for (let left = waiting.length; left > 0 && spentMs < sliceMs; left--) run(waiting.shift() as () => void);
     if (waiting.length > 0) schedule();
   }
+  function defer(work: () => void): void {
+    waiting.push(work);
+    schedule();
+  }
   return {
+    defer,
     take(work) {
-      if (waiting.length === 0 && spentMs < sliceMs) run(work);
-      else waiting.push(work);
+      if (waiting.length > 0 || spentMs >= sliceMs) return defer(work);
+      run(work);
       schedule();
     },
   };

@@ -27,6 +27,12 @@ export function customDefinitions(
   }]];
 }
 
+/** The names of those definitions, without making them. */
+export function customNames({ published, verbs }: Resource): readonly string[] {
+  if (published === undefined) return [];
+  return verbs.includes('list') ? [published.name, `${published.name}List`] : [published.name];
+}
+
 type Texts = readonly (readonly [string, string])[];
 
 const texts = new WeakMap<Resource, Map<Generation, { readonly edition: string; readonly texts: Texts }>>();

@@ -267,4 +267,12 @@ test('an empty list, or one empty entry, asks to start again', () => {
 
 // ── in memory ────────────────────────────────────────────────────────────────────────────────────────────
 
+test('keys are ordered by their values, whatever characters they hold', () => {
+  const words = ['', 'a', 'a!', 'a b', 'a"', 'a<', 'a\\', 'ab', 'a\n', 'é', '\uffff', '😀'];
+  for (const a of words) for (const b of words) {
+    const order = compareElements(keyElement([['name', a], ['port', 80]]), keyElement([['name', b], ['port', 9]]));
+    assert.is(Math.sign(order), Math.sign(Buffer.compare(Buffer.from(a), Buffer.from(b))) || 1, `${a} ${b}`);
+  }
+});
+
 test.run();

@@ -5,6 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { createState } from '../../../../cluster/state/state.ts';
+import { limits } from '../../../../cluster/limits.ts';
 import { requestId } from '../../../../cluster/ids.ts';
 import { flat } from '../../../../cluster/api/kinds/schema.ts';
 import { definitionNames, definitionOf } from '../../../../cluster/api/kinds/table.ts';
@@ -118,6 +119,32 @@ test('a kind that is added changes the hash of its group and version only, and b
   assert.ok(Object.hasOwn(components.schemas, `${name}List`));
   const operation = paths['/apis/apps/v1/namespaces/{namespace}/apples/{name}']?.get.operationId;
   assert.is(operation, 'readAppsV1NamespacedApple');
+});
+
+test('with many custom kinds, no page and no slice makes more than one large definition', () => {
+  let made = 0;
+  const definition = () => ({ type: 'object', description: String(made += 1).padEnd(limits.sliceCharsMax) });
+  const registryAt = (revision: string): Registry => createRegistry([...builtIn.all(), ...['A', 'B', 'C'].map((name) => ({
+    ...kind({
+      group: 'example.com', version: 'v1', resource: name.toLowerCase(), singular: name, kind: name, columns: [],
+      schema: { type: 'object', fields: {} },
+    }),
+    custom: true as const, published: { name: `com.example.v1.${name}`, revision, definition },
+  }))]);
+  const tags = ['1', '1', '2'].map((revision) => page('/openapi/v3', { registry: registryAt(revision) }).headers['etag']);
+  assert.equal([tags[0] === tags[1], tags[1] === tags[2], made], [true, false, 0]);
+  for (const [path, accept] of [['v2', 'application/json'], ['v2', binaryType], ['v3/apis/example.com/v1', 'application/json']] as const) {
+    made = 0;
+    const parts: Buffer[] = [], counts = [made];
+    for (const slice of page(`/openapi/${path}`, { registry: registryAt('1'), headers: { accept } }).rest ?? []) {
+      parts.push(Buffer.from(slice));
+      counts.push(made);
+    }
+    assert.equal([...new Set(counts)], [0, 1, 2, 3], path);
+    if (accept === binaryType) continue;
+    const { definitions, components } = JSON.parse(Buffer.concat(parts).toString());
+    assert.is((definitions ?? components.schemas)['com.example.v1.CList'].required[0], 'items');
+  }
 });
 
 test('words come from the installed client library, and change the hash', () => {

@@ -11,6 +11,8 @@ import type { RequestId } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import type { Exchange } from '../../../../runtime/api/http/exchange.ts';
 import { pull, takesGzip } from '../../../../runtime/api/http/slices.ts';
+import { paceLargeBodies } from '../../../../actors/serving/large-bodies.ts';
+import type { ApiRequest } from '../../../../cluster/protocol/request.ts';
 import { createTurns } from '../../../../runtime/api/http/turns.ts';
 import { serveClients } from './serving-bench.ts';
 import type { Served } from './serving-bench.ts';
@@ -268,6 +270,27 @@ test('a burst is worked off over several turns of the event loop, in order', asy
   for (const name of 'abcdefg') work(name);
   await over.promise;
   assert.equal(done, ['0:a', '0:b', '0:c', '1:d', '1:e', '1:f', '2:g', '2:h']);
+});
+
+test('between two long pieces of work, the event loop turns freely', async () => {
+  let nowMs = 0, turn = 0;
+  const turns = createTurns(() => nowMs), ranAt: number[] = [];
+  for (const _ of 'ab') turns.take(() => { nowMs += 100; ranAt.push(turn); });
+  for (; ranAt.length < 2; turn += 1) await new Promise((next) => setImmediate(next));
+  assert.ok(ranAt[1]! > 0);
+});
+
+test('requests with large bodies are evaluated one in each event, and small ones at once', () => {
+  const done: string[] = [], timers: (() => void)[] = [];
+  const paced = paceLargeBodies({ arm: (_key, _ms, work) => void timers.push(work) });
+  for (const [name, bytes] of [['a', 100_000], ['b', 100_000], ['small', 100]] as const) {
+    paced({ body: new Uint8Array(bytes) } as ApiRequest, () => done.push(name));
+  }
+  for (const fire of timers) {
+    done.push('|');
+    fire();
+  }
+  assert.equal(done, ['small', '|', 'a', '|', 'b']);
 });
 
 test.run();

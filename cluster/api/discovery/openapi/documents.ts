@@ -1,0 +1,98 @@
+// The OpenAPI documents, in slices: with many custom kinds, one takes seconds to make. Each part is made when it is
+// first sent, and kept for as long as its kind stays the same.
+
+import { concatBytes } from '@noble/hashes/utils.js';
+import { limits } from '../../../limits.ts';
+import { memoize } from '../../../memoize.ts';
+import type { Descriptions, Slices } from '../../../protocol/request.ts';
+import { definitionOf } from '../../kinds/table.ts';
+import { versionInfo } from '../../model/version.ts';
+import type { GroupVersion, Registry } from '../../routing/registry.ts';
+import { documentPart } from './binary.ts';
+import { customNames, customTexts } from './custom.ts';
+import { definitionsOf } from './definitions.ts';
+import type { Document, Generation } from './definitions.ts';
+import { namesOfPaths, pathsOf } from './paths.ts';
+
+export const info = { title: 'Kubernetes', version: versionInfo.gitVersion };
+const security = { BearerToken: { type: 'apiKey', name: 'authorization', in: 'header' } };
+const headV2 = { swagger: '2.0', info, securityDefinitions: security, security: [{ BearerToken: [] }] };
+
+export function* documentV3(each: GroupVersion, descriptions: Descriptions | null): Slices {
+  yield `${JSON.stringify({ openapi: '3.0.0', info }).slice(0, -1)},"paths":{${pathsText[3](each)}},"components":{"schemas":{`;
+  yield* definitionsText([each], 3, descriptions);
+  yield `},"securitySchemes":${JSON.stringify(security)}}}\n`;
+}
+
+export function* documentV2(registry: Registry, descriptions: Descriptions | null): Slices {
+  const groups = registry.groupVersions();
+  let comma = '';
+  yield `${JSON.stringify(headV2).slice(0, -1)},"paths":{`;
+  for (const each of groups) {
+    const text = pathsText[2](each);
+    if (text === '') continue;
+    yield comma + text;
+    comma = ',';
+  }
+  yield '},"definitions":{';
+  yield* definitionsText(groups, 2, descriptions);
+  yield '}}\n';
+}
+
+export function* documentV2Binary(registry: Registry, descriptions: Descriptions | null): Slices<Uint8Array> {
+  const groups = registry.groupVersions();
+  yield documentPart(headV2);
+  for (const each of groups) yield pathsBinary(each);
+  for (const batch of definitionBatches(groups, 2, descriptions)) yield concatBytes(...batch.map(definitionPart));
+}
+
+/** The members of `paths`, as JSON. */
+const pathsTextOf = (generation: Generation) =>
+  memoize((each: GroupVersion) => JSON.stringify(Object.fromEntries(pathsOf(each, generation))).slice(1, -1));
+const pathsText = { 2: pathsTextOf(2), 3: pathsTextOf(3) };
+
+const pathsBinary = memoize((each: GroupVersion) => documentPart({ paths: Object.fromEntries(pathsOf(each, 2)) }));
+
+type Definition = readonly [name: string, text: string];
+
+function* definitionsText(groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null): Slices {
+  let comma = '';
+  for (const batch of definitionBatches(groups, generation, descriptions)) {
+    yield comma + batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
+    comma = ',';
+  }
+}
+
+/** All definitions that these groups need, sorted by name, about one slice at a time. No batch is empty. */
+function* definitionBatches(
+  groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null,
+): Generator<readonly Definition[], void, void> {
+  const makers = new Map<string, () => string>();
+  for (const resource of groups.flatMap(({ kinds }) => kinds)) {
+    customNames(resource).forEach((name, at) => makers.set(name, () => customTexts(resource, generation, descriptions)[at]?.[1] ?? '{}'));
+  }
+  const builtIn = new Set(groups.flatMap(namesOfPaths).filter((name) => !makers.has(name)));
+  for (const [name, text] of definitionsOf([...builtIn], generation, descriptions)) makers.set(name, () => text);
+  let batch: Definition[] = [], size = 0;
+  for (const [name, make] of [...makers].sort(([a], [b]) => (a < b ? -1 : 1))) {
+    const text = make();
+    batch.push([name, text]);
+    size += text.length;
+    if (size < limits.sliceCharsMax) continue;
+    yield batch;
+    batch = [];
+    size = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Of the built-in definitions, by name. */
+const definitionsBinary = new Map<string, { readonly text: string; readonly bytes: Uint8Array }>();
+
+function definitionPart([name, text]: Definition): Uint8Array {
+  const known = definitionsBinary.get(name);
+  if (known?.text === text) return known.bytes;
+  const bytes = documentPart({ definitions: { [name]: JSON.parse(text) as Document } });
+  if (definitionOf(name) !== null) definitionsBinary.set(name, { text, bytes });
+  return bytes;
+}
