@@ -27,7 +27,7 @@ export const residentMegabytes = (pids: readonly number[], field: 'Rss' | 'Pss')
 interface Node { readonly dir: string; run(command: VolumeCommand): Promise<StorageResult>; target(): Promise<StoreTarget> }
 
 function nodeIn(root: string, node: string): Node {
-  const dir = join(root, node), engine = openEngine(dir, '127.0.0.1', () => undefined);
+  const dir = join(root, node), engine = openEngine(dir, () => '127.0.0.1', () => undefined);
   mkdirSync(join(dir, 'volumes'), { recursive: true });
   async function run(command: VolumeCommand): Promise<StorageResult> {
     const reply = await engine.call({ ...command, volume: 'bench' });

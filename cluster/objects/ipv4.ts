@@ -51,6 +51,12 @@ export function isLoopback(ip: string): boolean {
   return ip.startsWith('127.');
 }
 
+/** Whether the address is one that many sites may use: of RFC 1918, or of carrier-grade NAT. */
+export function isPrivate(ip: string): boolean {
+  return ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']
+    .flatMap((text) => parseSubnet(text) ?? []).some((range) => contains(range, ip));
+}
+
 export function firstAddress(subnet: Subnet): string {
   return formatAddress(subnet.base + 1);
 }

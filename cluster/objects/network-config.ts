@@ -8,8 +8,16 @@ import type { Subnet } from './ipv4.ts';
 import { resources } from './objects.ts';
 import type { ConfigMap } from './types.ts';
 
-/** `auto` routes directly to nodes on the same LAN and tunnels to the others. `vxlan` always tunnels. */
-export type NetworkBackend = 'auto' | 'vxlan';
+/**
+ * `adaptive` routes directly within a LAN where that works, and uses WireGuard elsewhere. `wireguard` always does.
+ * `auto` routes directly within a LAN and uses VXLAN elsewhere. `vxlan` always does.
+ */
+export const networkBackends = ['adaptive', 'wireguard', 'auto', 'vxlan'] as const;
+export type NetworkBackend = (typeof networkBackends)[number];
+
+/** Earlier releases read these two as `auto`, so they need feature level 3. */
+export const usesWireguard = (backend: string | null | undefined): backend is 'adaptive' | 'wireguard' =>
+  backend === 'adaptive' || backend === 'wireguard';
 
 export interface NetworkConfig {
   /** One range, or several with commas, which are used in turn. See `podRanges`. */
@@ -40,7 +48,7 @@ export function parseNetworkConfig(stored: ConfigMap | null): NetworkConfig | nu
     ...mtu === undefined || mtu === '' ? {} : { mtu },
     ...virtualIP.trim() === '' ? {} : { virtualIP: virtualIP.trim() },
     ...loadBalancerRange.trim() === '' ? {} : { loadBalancerRange: loadBalancerRange.trim() },
-    backend: backend === 'vxlan' ? 'vxlan' : 'auto',
+    backend: networkBackends.find((known) => known === backend) ?? 'auto',
     loadBalancer: loadBalancer === 'none' ? 'none' : 'nodes',
   };
 }

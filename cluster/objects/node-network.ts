@@ -32,3 +32,37 @@ export function probeAddress(subnet: Subnet | null): string | null {
 export function owningPeer(node: Node): string | null {
   return node.metadata.annotations?.['shoal.dev/peer-id'] ?? null;
 }
+
+export const wireguardPort = 51_871;
+
+/** The UDP port of trial probes, which is one of those that the other probes use. */
+export const trialPort = 61_000;
+
+/** The lowest address of a node's subnet answers the probes of a path that its pods' traffic has left. */
+export function trialAddress(subnet: Subnet | null): string | null {
+  return subnet && formatAddress(subnet.base);
+}
+
+/** Its pods are processes on the host's network. */
+export function runsProcesses(node: Node): boolean {
+  return node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
+}
+
+const natAnnotation = 'shoal.dev/behind-nat';
+
+/** The address that other nodes see in place of this node's. Null unless it is behind NAT. */
+export function natAddress(node: Node): string | null {
+  const address = node.metadata.annotations?.[natAnnotation];
+  return address !== undefined && isIpv4(address) ? address : null;
+}
+
+export const isBehindNat = (node: Node): boolean => natAddress(node) !== null;
+
+export const withNatAddress = (node: Node, address: string | null): Node => withAnnotation(node, natAnnotation, address);
+
+/** Null removes it. Returns the same object if nothing changes. */
+export function withAnnotation(node: Node, name: string, value: string | null): Node {
+  const { [name]: before = null, ...others } = node.metadata.annotations ?? {};
+  if (value === before) return node;
+  return { ...node, metadata: { ...node.metadata, annotations: value === null ? others : { ...others, [name]: value } } };
+}

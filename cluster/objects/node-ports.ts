@@ -1,7 +1,7 @@
 // The ports of a node's address that belong to the node itself, so that no Service may have them.
 
 import type { NetworkAccess } from './network-access.ts';
-import { pathProbePort } from './node-network.ts';
+import { pathProbePort, wireguardPort } from './node-network.ts';
 import type { Node } from './types.ts';
 
 /** Each node lists here the ports that programs listen on at its address, as `22/TCP,53/UDP`. */
@@ -13,7 +13,7 @@ export function portName(port: number | string, protocol = 'TCP'): string {
 
 /** Redirecting one of these would split the cluster, so `takeoverPorts` doesn't apply. */
 const clusterPorts: readonly (readonly [string, string])[] = [
-  ['7443/TCP', 'the peers'], ['8472/UDP', 'VXLAN'],
+  ['7443/TCP', 'the peers'], ['8472/UDP', 'VXLAN'], [portName(wireguardPort, 'UDP'), 'WireGuard'],
   ...['TCP', 'UDP'].map((protocol) => [portName(pathProbePort, protocol), 'the path probes'] as const),
 ];
 

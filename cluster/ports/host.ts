@@ -1,6 +1,7 @@
 // Optional ports to the node's operating system, used by agents. A peer runs without any of them.
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
+import type { ContactsPort } from './contacts.ts';
 import type { DnsEvent, DnsPort } from './dns.ts';
 import type { FloatingIpPort, FloatingIpReply } from './floating-ip.ts';
 import type { ImageStoreEvent, ImageStorePort } from './image-store.ts';
@@ -24,6 +25,7 @@ export interface HostContracts {
   readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly floatingIp: HostContract<FloatingIpPort, FloatingIpReply>;
   readonly imageStore: HostContract<ImageStorePort, ImageStoreEvent>;
+  readonly network: HostContract<ContactsPort, never>;
   readonly paths: HostContract<PathsPort, PathsReply>;
   readonly podNetwork: HostContract<PodNetworkPort, never>;
   readonly probes: HostContract<ProbesPort, ProbeResult>;

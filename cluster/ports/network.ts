@@ -1,6 +1,7 @@
 // The port for messages between peers.
 
 import type { PeerId } from '../ids.ts';
+import type { ContactsPort } from './contacts.ts';
 
 export interface NetworkMember {
   readonly id: PeerId;
@@ -18,7 +19,7 @@ export interface DuplicateMember { readonly id: PeerId; readonly kept: string; r
  * Only members (and, for frames of the join protocol, strangers) are spoken to; others' connections are
  * closed before a byte is sent.
  */
-export interface NetworkPort {
+export interface NetworkPort extends ContactsPort {
   readonly self: PeerId;
   /** The addresses this peer can be dialled at. */
   addresses(): readonly string[];

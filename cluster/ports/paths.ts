@@ -3,6 +3,8 @@
 export interface PathsPort {
   /** Probes the targets. From the first call on, the adapter also answers other nodes' probes. */
   probe(op: string, targets: readonly PathTarget[]): void;
+  /** Probes the targets' trial addresses. The adapter answers such probes while its plan has a path on trial. */
+  probeTrials?(op: string, targets: readonly PathTarget[]): void;
   /** For each group, tests whether any of its addresses accepts a TCP connection. */
   connect(op: string, groups: readonly ConnectGroup[]): void;
 }

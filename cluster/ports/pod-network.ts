@@ -4,6 +4,7 @@ import type { Subnet } from '../objects/ipv4.ts';
 import type { NetworkAccess } from '../objects/network-access.ts';
 import type { NetworkConfig } from '../objects/network-config.ts';
 import type { Lan } from '../objects/node-lans.ts';
+import type { NodeWireguard, WireguardHost } from '../objects/node-wireguard.ts';
 
 export interface PodNetworkPort {
   /** Replaces the previous plan. The adapter retries by itself, and what it sets up outlives the peer. */
@@ -12,6 +13,8 @@ export interface PodNetworkPort {
   usesBridge?(): boolean;
   /** The LANs that this host is attached to. Null until they are known, and where the node routes no pod traffic. */
   lans?(): readonly Lan[] | null;
+  /** Null until a plan with `routing` is in force, and where the node routes no pod traffic. */
+  wireguard?(): WireguardHost | null;
   /** The uid of the pod that has this address on the bridge. It is known before the pod reports its address. */
   podAt?(ip: string): string | undefined;
   /** The ports that the host's programs listen on at the node's address, such as `22/TCP`. Null if unknown. */
@@ -27,6 +30,8 @@ export interface NetworkPlan {
   readonly nodes: readonly NetworkNode[];
   /** This node's unfinished pods, except those on the host's network. */
   readonly pods: readonly NetworkPod[];
+  /** Present under the backends `adaptive` and `wireguard`. It then overrides the backend in `config`. */
+  readonly routing?: Routing;
   readonly access?: NetworkAccess;
   /** The ranges of pods and cluster IPs. */
   readonly internalRanges?: readonly Subnet[];
@@ -44,6 +49,29 @@ export interface NetworkNode {
   readonly lans?: readonly Lan[];
   /** This node's probes have found the path to it broken. */
   readonly unreachable?: true;
+}
+
+export interface Routing {
+  readonly backend: NodeWireguard['backend'];
+  readonly behindNat: boolean;
+  /** Sorted by node. Those that take a direct route at the full MTU are left out. */
+  readonly paths: readonly PodPath[];
+}
+
+export interface PodPath {
+  readonly node: string;
+  /** `relay`: by WireGuard to a third node, and on from there. `none`: the packets are dropped. */
+  readonly way: 'direct' | 'wireguard' | 'relay' | 'none';
+  readonly relay: string | null;
+  /** The largest packet that the path carries. Null if nothing is known that limits it. */
+  readonly mtu: number | null;
+  /** What was given up after failed probes, and is kept for trial probes: another way, or this one at the full MTU. */
+  readonly trial: 'direct' | 'wireguard' | 'mtu' | null;
+  readonly publicKey: string | null;
+  /** Where the node accepts WireGuard's packets. Null if it has to call first. */
+  readonly endpoint: string | null;
+  /** Whose packets to the node's own address take this path too: nobody's, the pods', or also the host's. */
+  readonly nodeTraffic: 'none' | 'pods' | 'all';
 }
 
 /** A pod is identified by uid, so that its rules can be in force before it has reported an address. */

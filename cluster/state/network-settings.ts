@@ -4,10 +4,14 @@ import { overlaps, parseSubnet } from '../objects/ipv4.ts';
 import type { Subnet } from '../objects/ipv4.ts';
 import { parseNetworkAccess } from '../objects/network-access.ts';
 import type { NetworkAccess } from '../objects/network-access.ts';
-import { networkConfigKey, parseClusterCidrs, podRanges } from '../objects/network-config.ts';
+import { networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges, usesWireguard } from '../objects/network-config.ts';
+import type { NetworkBackend } from '../objects/network-config.ts';
 import { podSubnet } from '../objects/node-network.ts';
+import { wireguardOf } from '../objects/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
 import type { ConfigMap, Node } from '../objects/types.ts';
+import { featureLevels } from '../release.ts';
+import { levelOf } from './level.ts';
 import { get, list } from './query.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
@@ -25,6 +29,14 @@ export function subnetShortage(state: State): string {
   const text = clusterCidrOf(state), ranges = parseClusterCidrs(text, contentsOf(state).serviceCidr);
   return typeof ranges === 'string' ? `clusterCIDR in ${networkSettingsName} ${ranges}.`
     : `Every subnet of ${text} is taken. Append a further range, after a comma, to clusterCIDR in ${networkSettingsName}.`;
+}
+
+/** The backend in force. Deleting the settings must not turn encryption off, so the nodes' own record stands in for them. */
+export function backendOf(state: State): NetworkBackend {
+  const stored = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.backend;
+  if (stored !== undefined) return usesWireguard(stored) && levelOf(state) < featureLevels.nodeHealth ? 'auto' : stored;
+  const followed = list<Node>(state, resources.nodes).map((node) => wireguardOf(node)?.backend);
+  return (['wireguard', 'adaptive'] as const).find((backend) => followed.includes(backend)) ?? 'auto';
 }
 
 /** The ranges of cluster IPs and pods, including the subnets that nodes kept when the pod range was changed. */

@@ -3,7 +3,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { floatingIpSettingsError, parseRanges, virtualIpError } from '../../cluster/objects/floating-ip-settings.ts';
-import { defaultNetworkConfig, parseClusterCidrs, parseMtu, podRanges } from '../../cluster/objects/network-config.ts';
+import { defaultNetworkConfig, networkBackends, parseClusterCidrs, parseMtu, podRanges } from '../../cluster/objects/network-config.ts';
 import type { NetworkConfig } from '../../cluster/objects/network-config.ts';
 import { defaultServiceCidr } from '../../cluster/state/state.ts';
 import { hostNetworkIn } from '../admin/host-networks.ts';
@@ -23,9 +23,9 @@ export function addNetworkFlags(command: Command): Command {
   return command
     .option('--cluster-cidr <range>',
       `pod addresses of a new cluster (default: ${defaultNetworkConfig.clusterCIDR} or the next free /16)`, clusterCidr)
-    .addOption(new Option('--pod-network <backend>', 'vxlan tunnels pod traffic even within a LAN (default: auto)')
-      .choices(['auto', 'vxlan']))
-    .option('--pod-mtu <bytes>', 'lowers the pods\' MTU in a new cluster (default: the interface\'s minus 50)', podMtu)
+    .addOption(new Option('--pod-network <backend>', 'wireguard encrypts pod traffic even within a LAN (default: adaptive)')
+      .choices(networkBackends))
+    .option('--pod-mtu <bytes>', 'lowers the pods\' MTU in a new cluster (default: the interface\'s minus 60)', podMtu)
     .addOption(new Option('--load-balancer <mode>', 'what serves LoadBalancer Services (default: nodes)')
       .choices(['nodes', 'none']))
     .option('--virtual-ip <address>', 'a free address on the LAN for the API and joins; it moves to a healthy node', virtualIp)

@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
 import { launch, launchNow, toolEnvironment } from './launcher.ts';
 
@@ -45,6 +46,11 @@ export async function runTool(program: string, args: readonly string[], timeoutM
 export function succeeds(program: string, args: readonly string[]): boolean {
   const timeout = podNetworkLimits.commandTimeoutMs;
   return spawnSync(program, args, { env: toolEnvironment(), stdio: 'ignore', timeout }).status === 0;
+}
+
+/** Starts no process. */
+export function hasProgram(name: string): boolean {
+  return toolEnvironment()['PATH']?.split(':').some((directory) => existsSync(join(directory, name))) === true;
 }
 
 export function isLinuxRoot(): boolean {

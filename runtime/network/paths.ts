@@ -11,6 +11,8 @@ import { createProber } from './paths/prober.ts';
 import type { Prober } from './paths/prober.ts';
 import { connectFromHost, openHostSite } from './paths/site.ts';
 import type { Site } from './paths/site.ts';
+import { createTrials } from './paths/trials.ts';
+import type { TrialSite } from './paths/trials.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
 
 export interface PathsOptions {
@@ -20,6 +22,8 @@ export interface PathsOptions {
   readonly onHost: boolean;
   /** Null until the pod bridge is up, and on a node that has none. */
   bridge(): Bridge | null;
+  /** Null while no path is on trial. */
+  trialSite?(): TrialSite | null;
   deliver(event: HostEvent<'paths'>): void;
   warn(line: string): void;
 }
@@ -33,6 +37,7 @@ export function createPaths(options: PathsOptions): Paths | null {
   let open: { readonly site: Site; readonly prober: Prober; readonly place: string } | null = null;
   let round = randomInt(probePorts.count), checkedAtMs = -Infinity, failures = 0;
   let isClosed = false, isSilent = false;
+  const trials = createTrials(name, warn);
 
   function closeSite(): void {
     open?.site.close();
@@ -58,6 +63,7 @@ export function createPaths(options: PathsOptions): Paths | null {
   }
 
   async function probe(targets: readonly PathTarget[]): Promise<PathsReply> {
+    trials.listenAt(isClosed ? null : options.trialSite?.() ?? null);
     await ensureSite();
     if (open === null) return { type: 'closed' };
     const { prober } = open, port = probePorts.first + (++round % probePorts.count);
@@ -80,9 +86,11 @@ export function createPaths(options: PathsOptions): Paths | null {
 
   return {
     probe: (op, targets) => reply(op, probe(targets)),
+    probeTrials: (op, targets) => reply(op, trials.probe(targets)),
     connect: (op, groups) => reply(op, connect(groups)),
     close() {
       isClosed = true;
+      trials.listenAt(null);
       closeSite();
     },
   };

@@ -30,6 +30,8 @@ import { reportedPorts, watchListeners } from './podnetwork/listeners.ts';
 import { createProxy } from './traffic/proxy.ts';
 import { forAllowedClients, relayedRoutes } from './traffic/relay.ts';
 import { usablePods, usableRoutes } from './traffic/usable.ts';
+import { createWireguard } from './wireguard.ts';
+import type { TrialSite } from './paths/trials.ts';
 
 export interface TrafficOptions {
   /** Names this peer's own table, so that peers on one machine don't get into each other's. */
@@ -38,6 +40,10 @@ export interface TrafficOptions {
   readonly log: (line: string) => void;
   /** The TCP ports that the peer listens on, which are never redirected. */
   readonly reservedPorts?: readonly number[];
+  /** The one among them for other peers. */
+  readonly peerPort?: number;
+  /** The data directory, for the node's WireGuard key. */
+  readonly dir?: string | undefined;
   /** Absent or null if no Docker engine is used, or none answers. */
   readonly engine?: EngineReach | null;
   /** The network flags that the peer was given. The cluster's stored settings win, with a warning. */
@@ -53,6 +59,10 @@ export interface Traffic extends TrafficPort, PodNetworkPort {
   openBridge(dir: string): SandboxNetwork | null;
   /** The pod bridge, once it is up. */
   bridge(): Bridge | null;
+  /** Where this node answers trial probes. Null while no path is on trial. */
+  trialSite(): TrialSite | null;
+  /** This node's address on the pod network, if it is behind NAT and other nodes reach it only there. */
+  addressBehindNat(): string | null;
   /**
    * Calls back when the node's address on the bridge can be bound, and again if it changes. DNS queries to that
    * address arrive at `dnsPort`.
@@ -69,7 +79,8 @@ export function createTraffic(options: TrafficOptions): Traffic {
   const onGateway = (ip: string): void => gatewayListeners.forEach((listener) => listener(ip, dnsServerPort));
   const names = kernelNames(tableName(owner));
   const unmark = markRunning(names.table);
-  const kernel = limitation === null ? new Kernel({ names, onLoopback, onGateway, log, warn }) : null;
+  const wireguard = createWireguard(names, options.dir, options.peerPort);
+  const kernel = limitation === null ? new Kernel({ names, onLoopback, wireguard, onGateway, log, warn }) : null;
   const dial = kernel === null && engine?.routable === false ? engine.dial : undefined;
   const relayAddress = kernel === null || onLoopback ? hostIP : '127.0.0.1';
   const proxy = createProxy({ hostIP: relayAddress, log, ...dial === undefined ? {} : { dial } });
@@ -86,7 +97,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
   function update(): void {
     if (given === null) return;
     const dockerSubnet = engine?.subnet ?? (kernel?.hostRoutes ?? readRoutes()).find(({ device }) => device === 'docker0')?.to;
-    const around = { hostIP: plan.self?.address ?? hostIP, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
+    const around = { hostIP: plan.self?.address ?? hostIP, subnet: plan.self?.subnet, nodes: plan.nodes, dockerSubnet, reservedPorts, warn };
     const claims = { plan, listeners: listening?.current() ?? [], hostAddresses, warn };
     const routes = withoutConflicts(usableRoutes(given, around), claims);
     const pods = usablePods(plan.pods, (uid) => leases?.addressOf(uid), around);
@@ -118,6 +129,12 @@ export function createTraffic(options: TrafficOptions): Traffic {
       update();
     },
     lans: () => (onLoopback ? null : kernel?.lans ?? null),
+    wireguard: wireguard.host,
+    trialSite() {
+      const ip = wireguard.overlay()?.trialAddress(), mtu = wireguard.host()?.mtu;
+      return ip && mtu ? { ip, mtu } : null;
+    },
+    addressBehindNat: () => (plan.routing?.behindNat === true ? wireguard.overlay()?.address() ?? null : null),
     bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
     podAt: (ip) => podUids.get(ip),

@@ -13,11 +13,11 @@ import { createTraffic } from '../network/traffic.ts';
 import type { Traffic } from '../network/traffic.ts';
 import type { Settings } from './settings.ts';
 
-export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void): Promise<Traffic> {
+export async function openTraffic(settings: Settings, owner: string, log: (line: string) => void, dir?: string): Promise<Traffic> {
   const { hostIP, apiPort, listen, network: requested = {} } = settings;
   const engine = await probeEngineReach(settings);
-  const reservedPorts = [apiPort, Number(listen.split(':').at(-1))];
-  return createTraffic({ owner, hostIP, log, engine, reservedPorts, requested });
+  const peerPort = Number(listen.split(':').at(-1));
+  return createTraffic({ owner, hostIP, log, engine, reservedPorts: [apiPort, peerPort], peerPort, requested, dir });
 }
 
 /** Whether the API and the peers' port are also reached at an address that the host gets later. */

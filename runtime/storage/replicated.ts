@@ -12,18 +12,20 @@ export interface ReplicatedStorageOptions {
   readonly dir: string;
   /** The address that stores listen on. */
   readonly hostIP: string;
+  /** The one that they listen on instead, on a node that others reach only over the pod network. */
+  addressBehindNat?(): string | null;
   readonly deliver: (event: HostEvent<'replicatedStorage'>) => void;
 }
 
 /** `close` leaves the daemons running, for the next peer to adopt. */
-export function createReplicatedStorage({ dir, hostIP, deliver }: ReplicatedStorageOptions): ReplicatedStoragePort & { close(): void } {
+export function createReplicatedStorage({ dir, hostIP, addressBehindNat, deliver }: ReplicatedStorageOptions): ReplicatedStoragePort & { close(): void } {
   let engine: Promise<Engine> | null = null, isClosed = false;
   function send(event: StorageEvent, op?: string): void {
     if (!isClosed) deliver({ type: 'host', port: 'replicatedStorage', ...op !== undefined && { op }, event });
   }
   async function answer(call: StorageCall): Promise<StorageReply> {
     if (call.call === 'list') return { ok: true, volumes: startedVolumes(dir) };
-    engine ??= import('./replicated/engine.ts').then(({ openEngine }) => openEngine(dir, hostIP, (changed) => send({ changed })));
+    engine ??= import('./replicated/engine.ts').then(({ openEngine }) => openEngine(dir, () => addressBehindNat?.() ?? hostIP, (changed) => send({ changed })));
     return (await engine).call(call);
   }
   return {

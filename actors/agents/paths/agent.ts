@@ -1,12 +1,12 @@
 // Probes the paths to other nodes' pods, tells the other agents which nodes to avoid, and reports what is broken.
-// It also publishes the node's LANs. It works without a quorum, from the feature level at which all members take part.
+// It also publishes the node's place in the network. It works without a quorum, from the feature level at which all
+// members take part.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
-import { withLans } from '../../../cluster/objects/node-lans.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/path-report.ts';
@@ -17,6 +17,8 @@ import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { withPathConditions } from './conditions.ts';
+import { withPlace } from './place.ts';
+import { createRerouter } from './rerouter.ts';
 import { standingOf } from './standing.ts';
 import type { Standing } from './standing.ts';
 import { probersIn } from './targets.ts';
@@ -32,16 +34,16 @@ export interface PathAgent extends Agent, Reachability {
 const healthy: Standing = { report: { isolated: false, paths: [] }, state: 'available' };
 const withoutProbes: PathAgent = { unreachable: () => [], report: () => null, families: () => [] };
 
-/** `changed` is called when the result of `unreachable` changes. */
+/** `changed` is called when the result of `unreachable` changes, or the peer's contacts do. */
 export function createPathAgent(services: PeerServices, changed: () => void): PathAgent {
   const { host, self: { name } } = services, port = host?.ports.paths;
   if (host === undefined || port === undefined) return withoutProbes;
-  const tracker = createPathTracker(services, host, port, review);
+  const tracker = createPathTracker(services, host, port, review), rerouter = createRerouter(services, host, port);
   const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', name));
   let standing: Standing | null = null, skipped: readonly string[] = [];
   /** Counts of rounds: in all, and in a row for the others. */
   const rounds = { all: 0, closed: 0, unheard: 0, isolated: 0 };
-  let timer: unknown = null, isWriting = false;
+  let timer: unknown = null, isWriting = false, contacts = host.ports.network?.contacts?.();
 
   function runRound(): void {
     const dueMs = services.nowMs() + pathLimits.roundMs;
@@ -53,7 +55,11 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
       rounds.closed = heard === null ? rounds.closed + 1 : 0;
       rounds.unheard = heard === 0 ? rounds.unheard + 1 : 0;
       rounds.isolated = standing?.report.isolated && node !== null && reportOf(node)?.isolated ? rounds.isolated + 1 : 0;
+      rerouter.roundEnded(tracker.paths);
       review();
+      const before = contacts;
+      contacts = host?.ports.network?.contacts?.();
+      if (contacts !== before) changed();
       next();
     });
   }
@@ -77,7 +83,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     }
     if (node === null) return;
     const reported = awaitsEvidence(stored) ? node : withPathConditions(node, standing, services.wallMs());
-    write(node, withLans(reported, host?.ports.podNetwork?.lans?.() ?? null));
+    write(node, withPlace(reported, services, rerouter.detours(), rounds.all));
   }
 
   /** A peer that has just started, or is reopening its sockets, knows less than its Node already says. */

@@ -3,7 +3,7 @@
 import { peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { internalAddress, owningPeer, podSubnet, probeAddress } from '../../../cluster/objects/node-network.ts';
+import { internalAddress, owningPeer, podSubnet, probeAddress, runsProcesses } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/path-report.ts';
@@ -43,7 +43,7 @@ export function probersIn(state: State): Probers {
 
 function proberOf(node: Node): Prober | null {
   const report = reportOf(node), peer = owningPeer(node);
-  const onHost = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
+  const onHost = runsProcesses(node);
   const ip = onHost ? internalAddress(node) : probeAddress(podSubnet(node));
   if (report === null || peer === null || ip === null) return null;
   return { node: node.metadata.name, ip, onHost, peer: peerId(peer), report };

@@ -17,6 +17,7 @@ import { changesPlan, networkPlan } from './plan.ts';
 import { changesRules } from './policy.ts';
 import type { PodTest } from './policy.ts';
 import { createPortReport } from './port-report.ts';
+import { trackRouting } from './routing.ts';
 
 const podNetworkMachine = setup({
   types: { events: {} as { readonly type: 'start' | 'changed' | 'pod-added' } },
@@ -38,11 +39,12 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
   const port = services.host?.ports.podNetwork;
   if (port === undefined) return null;
   const { name } = services.self;
+  const routing = trackRouting(name);
   let tests: PodTest[] = [];
 
   const configure = (): void => {
     tests = [];
-    const plan = networkPlan(services.state(), name, tests);
+    const plan = networkPlan(services.state(), name, tests, routing(services.state(), services.host?.ports.network?.contacts?.()));
     const unreachable = new Set(paths?.unreachable());
     port.configure(unreachable.size === 0 ? plan
       : { ...plan, nodes: plan.nodes.map((node) => (unreachable.has(node.name) ? { ...node, unreachable: true } : node)) });

@@ -12,9 +12,10 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/pod-state.ts';
 import { servedPorts } from '../../../cluster/objects/served-ports.ts';
 import type { ConfigMap, Node, Pod } from '../../../cluster/objects/types.ts';
-import type { HostPort, NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import type { HostPort, NetworkNode, NetworkPlan, Routing } from '../../../cluster/ports/pod-network.ts';
 import { floatingIpSettingsOf, floatingIpsOf } from '../../../cluster/state/floating-ips.ts';
 import { internalRanges, networkAccessOf } from '../../../cluster/state/network-settings.ts';
+import { pathInputs } from '../../../cluster/state/pod-paths.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
@@ -22,7 +23,7 @@ import { createPolicyCompiler } from './policy.ts';
 import type { PodTest } from './policy.ts';
 
 /** Adds to `tests` what tells the pods on which the plan's policies depend. */
-export function networkPlan(state: State, nodeName: string, tests: PodTest[] = []): NetworkPlan {
+export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [], routing?: Routing): NetworkPlan {
   const self = get<Node>(state, objectKey(resources.nodes, '', nodeName));
   const pods = podsOnNode(state, nodeName).filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
   const allowed = createPolicyCompiler(state, tests);
@@ -30,6 +31,7 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
     ...accessRules(state),
     ...floatingIpSettingsOf(state).ranges.length > 0 && { balancerIPs: balancerIPs(state) },
     config: parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)),
+    ...routing && { routing },
     self: self === null ? null : networkNode(self),
     nodes: networkNodes(list<Node>(state, resources.nodes)),
     pods: pods.map((pod) => ({
@@ -44,7 +46,7 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
 /** Most changes of a Node, such as of its conditions, don't. */
 export function changesPlan({ type, object, previous }: Change): boolean {
   if (type === 'DELETED' || previous === null) return true;
-  const part = (node: Node): unknown => [networkNode(node), node.spec?.podCIDR, [...portsOfNode(node, defaultNetworkAccess)]];
+  const part = (node: Node): unknown => [networkNode(node), node.spec?.podCIDR, [...portsOfNode(node, defaultNetworkAccess)], pathInputs(node)];
   return !sameContent(part(previous as Node), part(object as Node));
 }
 

@@ -5,7 +5,9 @@
 import { floatingIpSettingsError, inRanges } from '../../objects/floating-ip-settings.ts';
 import { contains, formatSubnet } from '../../objects/ipv4.ts';
 import { networkAccessError } from '../../objects/network-access.ts';
-import { networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges } from '../../objects/network-config.ts';
+import {
+  networkBackends, networkConfigKey, parseClusterCidrs, parseNetworkConfig, podRanges, usesWireguard,
+} from '../../objects/network-config.ts';
 import { internalAddress } from '../../objects/node-network.ts';
 import { reservedPorts } from '../../objects/node-ports.ts';
 import { keyOf, resources } from '../../objects/objects.ts';
@@ -126,7 +128,8 @@ function checkSettings(write: Admission): Problem | null {
   if (route.resourceName !== resources.configMaps || object === null) return null;
   if (keyOf(resources.configMaps, object) !== networkConfigKey) return null;
   for (const [key, value] of Object.entries((object as ConfigMap).data ?? {})) {
-    const error = value === (old as ConfigMap | null)?.data?.[key] ? null : networkAccessError(key, value);
+    const error = value === (old as ConfigMap | null)?.data?.[key] ? null
+      : key === 'backend' ? backendRefusal(write.writing.state, value) : networkAccessError(key, value);
     if (error !== null) return denied(write, error);
   }
   const error = podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null)
@@ -143,6 +146,12 @@ function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | nul
   const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet), added = ranges.filter((range) => !known.includes(formatSubnet(range)));
   const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) => added.some((range) => contains(range, ip)));
   return hidden === undefined ? null : `clusterCIDR contains ${hidden[0]}, the address of node ${hidden[1]}; choose another range`;
+}
+
+function backendRefusal(state: State, backend: string): string | null {
+  if (!networkBackends.some((known) => known === backend)) return `backend must be one of ${networkBackends.join(', ')}`;
+  const isEarly = usesWireguard(backend) && levelOf(state) < featureLevels.nodeHealth;
+  return isEarly ? `the backend ${backend} needs feature level 3; ${finishUpgradeHint}` : null;
 }
 
 function floatingIpRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {

@@ -15,8 +15,11 @@ export interface Prober {
 
 export interface Address { readonly ip: string; readonly port: number }
 
-/** What is left for pods by common links: Ethernet, cloud networks, PPPoE, WireGuard, IPsec and the IPv6 minimum. */
-const usualSizes = [1_450, 1_410, 1_400, 1_370, 1_350, 1_300, 1_230, 1_000, 576];
+/**
+ * What is left for pods by common links: Ethernet, cloud networks, PPPoE, WireGuard, IPsec and the IPv6 minimum. The
+ * multiples of 16 are for WireGuard, which pads its packets to those.
+ */
+const usualSizes = [1_450, 1_424, 1_410, 1_400, 1_392, 1_370, 1_360, 1_350, 1_328, 1_300, 1_230, 1_216, 1_000, 576];
 
 export function createProber(socket: Socket, ownName: string, mtu: number): Prober {
   const ownTag = nodeTag(ownName);

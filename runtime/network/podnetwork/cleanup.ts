@@ -5,7 +5,9 @@ import { createServer } from 'node:net';
 import { attempt, isLinuxRoot } from '../../host/command.ts';
 import { floatingAddresses } from '../../host/interfaces.ts';
 import { removeForwarding } from './forwarding.ts';
+import { readRoutes } from './host.ts';
 import { kernelNames, tablePattern } from './names.ts';
+import { ensureOverlayRoutes, hasOverlayRoutes } from './overlay-routes.ts';
 import { ensureRoutes } from './routes.ts';
 
 export async function removeNetwork(table: string): Promise<void> {
@@ -13,7 +15,8 @@ export async function removeNetwork(table: string): Promise<void> {
   const names = kernelNames(table);
   for (const family of ['ip', 'bridge']) await attempt('nft', ['delete', 'table', family, table]);
   await ensureRoutes(names, []);
-  for (const link of [names.bridge, names.tunnel]) await attempt('ip', ['link', 'delete', link]);
+  if (hasOverlayRoutes(names, readRoutes())) await ensureOverlayRoutes(names, []);
+  for (const link of [names.bridge, names.tunnel, names.wireguard]) await attempt('ip', ['link', 'delete', link]);
   await removeForwarding(names);
   if (floatingAddresses().length > 0) await (await import('../floating-ip/addresses.ts')).removeFloatingAddresses();
 }

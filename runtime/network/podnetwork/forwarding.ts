@@ -13,9 +13,10 @@ export function enableSysctl(path: string): void {
   if (readFileSync(file, 'utf8').trim() !== '1') writeFileSync(file, '1');
 }
 
-export async function allowForwarding(names: KernelNames): Promise<void> {
+/** `hasWireguard`: the host may also relay between other nodes. */
+export async function allowForwarding(names: KernelNames, hasWireguard = false): Promise<void> {
   enableSysctl('net/ipv4/ip_forward');
-  for (const [chain, rules] of acceptRules(names)) {
+  for (const [chain, rules] of acceptRules(names, hasWireguard)) {
     for (const [program, listing] of await listChain(chain)) {
       // Each goes to the top of the chain, so the rules that match most packets end up first.
       for (const rule of rules.toReversed()) {
@@ -26,7 +27,7 @@ export async function allowForwarding(names: KernelNames): Promise<void> {
 }
 
 export async function removeForwarding(names: KernelNames): Promise<void> {
-  for (const [chain, rules] of acceptRules(names)) {
+  for (const [chain, rules] of acceptRules(names, true)) {
     for (const [program, listing] of await listChain(chain)) {
       for (const rule of rules) {
         if (listing.includes(rule)) await run(program, ['-w', '-D', chain, ...rule.split(' ')]);
@@ -36,12 +37,12 @@ export async function removeForwarding(names: KernelNames): Promise<void> {
 }
 
 /** By chain, spelled as `iptables -S` prints them. */
-function acceptRules({ bridge, table }: KernelNames): ReadonlyMap<string, readonly string[]> {
+function acceptRules({ bridge, wireguard, table }: KernelNames, hasWireguard: boolean): ReadonlyMap<string, readonly string[]> {
   const accept = (match: string): string => `${match} -m comment --comment ${table} -j ACCEPT`;
   const marked = (mark: string): string => `-m connmark --mark ${mark}/${mark}`;
   return new Map([
     // The mark covers node ports whose endpoint is on another node.
-    ['FORWARD', [`-i ${bridge}`, `-o ${bridge}`, marked(masqueradeMark)].map(accept)],
+    ['FORWARD', [`-i ${bridge}`, `-o ${bridge}`, marked(masqueradeMark), ...hasWireguard ? [`-i ${wireguard} -o ${wireguard}`] : []].map(accept)],
     // A firewall that admits pods to port 53 would drop their queries after the redirect.
     ['INPUT', [accept(marked(dnsMark))]],
   ]);

@@ -64,7 +64,7 @@ function parseRoutes(table: string): readonly HostRoute[] {
 /** Whether the route was added by something other than a Shoal peer. */
 export function isForeignRoute({ device, metric }: HostRoute): boolean {
   const { first, count } = routeMetrics;
-  return !device.startsWith(bridgePrefix) && (metric < first || metric >= first + count);
+  return !device.startsWith(bridgePrefix) && (metric < first - count || metric >= first + 2 * count);
 }
 
 /** Without the floating addresses that it holds. */

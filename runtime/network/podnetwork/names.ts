@@ -2,12 +2,19 @@
 
 import { createHash } from 'node:crypto';
 
+export { wireguardPort } from '../../../cluster/objects/node-network.ts';
+
 export interface KernelNames {
   readonly table: string;
   readonly bridge: string;
+  /** The VXLAN device. */
   readonly tunnel: string;
+  readonly wireguard: string;
   /** The metric that marks this peer's routes. It is high, so that a route of the host's own wins. */
   readonly metric: number;
+  /** Of the routes through WireGuard or with a lower MTU, which win over those, and of the blackholes, which lose. */
+  readonly overlayMetric: number;
+  readonly blackholeMetric: number;
 }
 
 export const bridgePrefix = 'shoalb';
@@ -18,6 +25,8 @@ export const vxlanPort = 8472;
 export const masqueradeMark = '0x4000';
 /** Another bit: the connection was redirected from a bridge's port 53 to `dnsServerPort`. */
 export const dnsMark = '0x2000';
+/** A bit of the packet mark: a pod sends this to a node's address, through WireGuard. */
+export const tunnelMark = '0x1000';
 export const dnsServerPort = 7053;
 
 export function shortHash(text: string): string {
@@ -31,7 +40,10 @@ export function tableName(owner: string): string {
 export function kernelNames(table: string): KernelNames {
   const id = table.slice(-12, -4);
   const metric = routeMetrics.first + (Number.parseInt(id, 16) % routeMetrics.count);
-  return { table, bridge: `${bridgePrefix}${id}`, tunnel: `shoalv${id}`, metric };
+  return {
+    table, bridge: `${bridgePrefix}${id}`, tunnel: `shoalv${id}`, wireguard: `shoalw${id}`,
+    metric, overlayMetric: metric - routeMetrics.count, blackholeMetric: metric + routeMetrics.count,
+  };
 }
 
 /** Derived from the IP address, so nodes need not exchange MAC addresses and ARP entries never go stale. */

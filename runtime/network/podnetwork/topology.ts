@@ -1,12 +1,13 @@
 // Decides how this host reaches the pods of each other node.
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { wireguardLimits } from '../../../cluster/limits/wireguard.ts';
 import { contains, formatSubnet, isLoopback } from '../../../cluster/objects/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/ipv4.ts';
-import { parseMtu } from '../../../cluster/objects/network-config.ts';
+import { parseMtu, podRanges } from '../../../cluster/objects/network-config.ts';
 import { sharedLan } from '../../../cluster/objects/node-lans.ts';
 import type { Lan } from '../../../cluster/objects/node-lans.ts';
-import type { NetworkNode, NetworkPlan } from '../../../cluster/ports/pod-network.ts';
+import type { NetworkNode, NetworkPlan, PodPath } from '../../../cluster/ports/pod-network.ts';
 import { overlappingNetwork } from './cluster-cidr.ts';
 import { isForeignRoute } from './host.ts';
 import type { HostLink, HostRoute } from './host.ts';
@@ -18,7 +19,12 @@ export interface Topology {
   readonly mtu: number;
   /** The tunnel's source address. Null if the node's address is not on this host, as behind NAT. */
   readonly source: string | null;
+  /** The nodes that get a direct route, or one through VXLAN. */
   readonly remotes: readonly Remote[];
+  /** The nodes whose path needs more than that. One that is routed directly with a lower MTU is in both lists. */
+  readonly detours: readonly DetourRemote[];
+  /** The cluster's pod ranges, unless they overlap the host's networks. */
+  readonly podRanges: readonly Subnet[];
   /** What this node should publish. */
   readonly lans: readonly Lan[];
   readonly warnings: readonly string[];
@@ -33,11 +39,13 @@ export interface Remote {
   readonly nextHop?: string;
 }
 
-/** Pods leave room for the VXLAN header even on one LAN, because a distant node can join while they run. */
+export interface DetourRemote extends Remote { readonly path: PodPath }
+
+/** Pods leave room for a tunnel's header even on one LAN, because a distant node can join while they run. */
 export const vxlanOverhead = 50;
 
 export function topologyOf(
-  { config, self, nodes }: NetworkPlan, links: readonly HostLink[], all: readonly HostRoute[],
+  { config, self, nodes, routing }: NetworkPlan, links: readonly HostLink[], all: readonly HostRoute[],
 ): Topology {
   const routes = all.filter(isForeignRoute);
   const linkWith = (ip: string): HostLink | undefined =>
@@ -74,22 +82,28 @@ export function topologyOf(
     return best?.via === null && link?.ethernet === true ? link.name : null;
   }
 
-  const remotes = nodes.flatMap((node) => {
-    const { name, address, subnet } = node;
-    const onThisHost = name === self?.name || isLoopback(address) || linkWith(address) !== undefined;
-    if (onThisHost || subnet === null || !isSafe(subnet, address)) return [];
-    return [{ address, subnet, ...wayTo(node) }];
-  });
+  const paths = new Map(routing?.paths.map((path) => [path.node, path]));
+  const remotes: Remote[] = [], detours: DetourRemote[] = [];
+  for (const node of nodes) {
+    const { name, address, subnet } = node, path = paths.get(name);
+    // Behind another NAT, a node may have the same address as this host.
+    const sharesHost = linkWith(address) !== undefined && routing?.behindNat !== true;
+    if (name === self?.name || isLoopback(address) || sharesHost || subnet === null || !isSafe(subnet, address)) continue;
+    const remote = { address, subnet, ...wayTo(node) }, mayBeDirect = remote.device !== null && (path?.way ?? 'direct') === 'direct';
+    if (routing === undefined || mayBeDirect) remotes.push(remote);
+    if (path !== undefined) detours.push({ ...remote, path });
+  }
   const bound = config?.mtu === undefined ? Infinity : parseMtu(config.mtu);
   if (typeof bound === 'string') {
     warnings.push(`the mtu ${JSON.stringify(config?.mtu)} in the ConfigMap kube-system/shoal-network is ignored: it ${bound}`);
   }
-  const fitting = Math.min(uplink?.mtu ?? 1500, podNetworkLimits.mtuMax) - vxlanOverhead;
+  const fitting = Math.min(uplink?.mtu ?? 1500, podNetworkLimits.mtuMax) - (routing ? wireguardLimits.overheadBytes : vxlanOverhead);
   return {
     subnet: self?.subnet && isSafe(self.subnet, self.address) ? self.subnet : null,
     mtu: typeof bound === 'string' ? fitting : Math.min(fitting, bound),
     source: ownLink === undefined ? null : self?.address ?? null,
-    remotes,
+    remotes, detours,
+    podRanges: overlap === null ? podRanges(config?.clusterCIDR ?? '') : [],
     lans: lansIn(self?.address ?? '', links, routes),
     warnings,
   };

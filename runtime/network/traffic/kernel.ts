@@ -26,6 +26,7 @@ import { trackSenders } from '../podnetwork/senders.ts';
 import type { Sender } from '../podnetwork/senders.ts';
 import { topologyOf } from '../podnetwork/topology.ts';
 import type { Remote } from '../podnetwork/topology.ts';
+import type { Wireguard } from '../wireguard.ts';
 import { affectedFrontends, frontendsOf, sweepConntrack } from './conntrack-sweep.ts';
 import type { Frontends } from './conntrack-sweep.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
@@ -43,6 +44,7 @@ export interface Wanted {
 export interface KernelOptions {
   readonly names: KernelNames;
   readonly onLoopback: boolean;
+  readonly wireguard?: Wireguard;
   onGateway(ip: string): void;
   log(line: string): void;
   warn(message: string): void;
@@ -171,7 +173,7 @@ export class Kernel {
     const inspect = check && ++this.#checks % stretch === 0;
     const overdue = check && performance.now() - this.#repairedAtMs >= stretch * podNetworkLimits.fullRepairIntervalMs;
     const linked = this.#linked, own = ({ plan, bridged }: Wanted): unknown => [plan.config, plan.self, bridged];
-    const nodesChanged = wanted.plan.nodes !== linked?.plan.nodes;
+    const nodesChanged = wanted.plan.nodes !== linked?.plan.nodes || !sameContent(wanted.plan.routing, linked.plan.routing);
     const isDue = flushed || overdue || linked === null || !sameContent(own(wanted), own(linked))
       || (nodesChanged && this.#remotes === undefined);
     const routesChanged = (inspect || isDue) && await this.#readRoutes(), repair = isDue || routesChanged;
@@ -214,14 +216,19 @@ export class Kernel {
 
   /** `before` are the nodes that the kernel is known to route to. Without them, its tables are compared in full. */
   async #syncLinks({ plan, bridged }: Wanted, before?: readonly Remote[]): Promise<void> {
-    const { names, onLoopback, onGateway, warn } = this.#options;
+    const { names, onLoopback, wireguard, onGateway, warn } = this.#options;
     if (plan.self === null || (onLoopback && !bridged)) return;
     const links = await readLinks();
     const topology = topologyOf(plan, links, this.#routes);
     const { subnet, mtu, remotes } = topology;
     this.#lans = topology.lans;
     for (const warning of topology.warnings) warn(warning);
-    await this.#step('allow forwarding', () => allowForwarding(names));
+    await this.#step('allow forwarding', () => allowForwarding(names, topology.detours.some(({ path }) => path.publicKey !== null)));
+    if (!onLoopback && wireguard) {
+      const hadOverlay = wireguard.overlay() !== null;
+      await this.#step('set up WireGuard', () => wireguard.sync({ plan, topology, links, routes: this.#routes }));
+      if (hadOverlay || wireguard.overlay() !== null) await this.#readRoutes();
+    }
     this.#hasTunnel = subnet !== null && remotes.some(({ device }) => device === null);
     const tunnelled = await this.#step('set up VXLAN', async () => {
       if (await ensureTunnel(names.tunnel, topology, links, before)) await this.#readRoutes();
@@ -251,7 +258,7 @@ export class Kernel {
     };
     await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)',
       () => this.#bridgeTable.load(bridgeRuleset(input)));
-    await this.#table.load(ruleset(input));
+    await this.#table.load([...ruleset(input), ...this.#options.wireguard?.rules() ?? []]);
     this.#loaded = wanted;
     const frontends = frontendsOf(routes, pods, { listeners, gateway: subnet && firstAddress(subnet) });
     await this.#step('move clients off removed endpoints (is the package conntrack installed?)', async () => {

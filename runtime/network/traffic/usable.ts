@@ -12,6 +12,8 @@ import { dnsServerPort, shortHash } from '../podnetwork/names.ts';
 
 export interface Surroundings {
   readonly hostIP: string;
+  /** This node's. Nodes behind different NATs may share an address, so that alone doesn't identify it. */
+  readonly subnet?: Subnet | null | undefined;
   readonly nodes: readonly NetworkNode[];
   /** The subnet of this host's default Docker bridge. Other hosts usually have the same one. */
   readonly dockerSubnet: Subnet | undefined;
@@ -28,7 +30,8 @@ const checked = new WeakMap<Route, {
 /** The result for a route is the same object as long as its content is the same. */
 export function usableRoutes(routes: readonly Route[], around: Surroundings): readonly Route[] {
   const { hostIP, nodes, dockerSubnet, warn } = around;
-  const { nodeAddresses, remoteNodes, gateway } = summarize(nodes, hostIP);
+  const summary = summarize(nodes, hostIP), { nodeAddresses, remoteNodes } = summary;
+  const gateway = around.subnet ? firstAddress(around.subnet) : summary.gateway;
   /** Whether the result for the current route depends on the other nodes. Few do. */
   let usesNodes = false;
 

@@ -16,7 +16,7 @@ export interface Engine {
 }
 
 /** `changed` gets the name of a volume one of whose daemons has ended. */
-export function openEngine(dir: string, host: string, changed: (volume: string) => void): Engine {
+export function openEngine(dir: string, host: () => string, changed: (volume: string) => void): Engine {
   const volumes = new Map<string, Volume & { readonly directory: string }>();
   function onExit(daemon: string): void {
     for (const [name, { directory }] of volumes) if (dirname(daemon) === directory) changed(name);

@@ -27,7 +27,7 @@ export interface Volume {
   removeIfUnused(): boolean;
 }
 
-export function openVolume(paths: VolumePaths, host: string): Volume {
+export function openVolume(paths: VolumePaths, host: () => string): Volume {
   const storeLane = createLane(), writerLane = createLane(), deviceLane = createLane();
   const transfers = new Map<string, { readonly abort: AbortController; readonly ended: Promise<unknown> }>();
   const storeStatus = createStoreWatch(paths), writerStatus = createWriterWatch(paths);
@@ -86,7 +86,7 @@ export function openVolume(paths: VolumePaths, host: string): Volume {
   async function carryOut(command: VolumeCommand): Promise<StorageResult | void> {
     switch (command.call) {
       case 'status': return { status: { store: await storeStatus(), writer: writerStatus(), front: frontStatus(paths) } };
-      case 'open-store': return storeLane(() => openStore(paths, host, command));
+      case 'open-store': return storeLane(() => openStore(paths, host(), command));
       case 'serve': return storeLane(async () => {
         if (runningStore(paths)?.export !== command.export) await endTransfers();
         await serve(paths, command);
