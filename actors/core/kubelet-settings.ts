@@ -3,6 +3,8 @@
 export interface KubeletSettings {
   /** The port that serves the kubelet's metrics, for the Node's `daemonEndpoints`. */
   readonly port?: number | undefined;
+  /** Holds the folders of CSI drivers, device plugins and pods. */
+  readonly rootDir?: string;
   /** The most processes and threads in one container. 0 means no limit. */
   readonly containerMaxPids?: number | undefined;
   /** The most bytes in one pod's ConfigMap, Secret, downward API and projected volumes. 0 means no limit. */

@@ -117,6 +117,7 @@ export interface ContainerSpec {
   readonly security?: ContainerSecurity;
   /** In any order. */
   readonly mounts?: readonly ContainerMount[];
+  readonly devices?: readonly ContainerDevice[];
   /** The container or the sandbox whose process namespace it shares; absent: it has one of its own. */
   readonly processesOf?: string;
   /** It shares the host's process or IPC namespace instead. */
@@ -140,6 +141,14 @@ export interface ContainerMount {
   readonly relabel?: true;
   /** A runtime that can't mount runs the container without it. */
   readonly optional?: true;
+}
+
+/** A device node of the host, created in a container. */
+export interface ContainerDevice {
+  readonly source: string;
+  readonly target: string;
+  /** Of `r`, `w` and `m` (mknod). */
+  readonly permissions: string;
 }
 
 /** What is left out is as the image and the runtime have it. */

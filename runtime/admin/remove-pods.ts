@@ -16,6 +16,7 @@ import { readHeartbeat } from '../engines/watchdog/records.ts';
 import { watchdogLayout } from '../host/data-layout.ts';
 import { eraseFolder } from '../host/ownership.ts';
 import { isAlive, send } from '../host/proc.ts';
+import { releaseKubeletDirs } from './kubelet-dirs.ts';
 
 /** Resolves to false if containers or their volumes may be left. */
 export async function removePods(dir: string, log: (line: string) => void): Promise<boolean> {
@@ -49,6 +50,7 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
     log(`its containers can't be listed: ${found.failure.message}`);
   }
   isClean &&= await removePodVolumes({ dir, engine: containers.files, log });
+  isClean &&= await releaseKubeletDirs(dir, log);
   // Even if a pod is left, which would otherwise wait for ever for stores that are gone.
   isClean = await stopReplicatedVolumes(dir, log) && isClean;
   await containers.close();

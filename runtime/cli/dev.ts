@@ -35,6 +35,7 @@ import { awaitRedundancy } from './redundancy.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
 import { makeToken } from './token.ts';
+import { ownKubeletDirs } from '../host/kubelet-dirs.ts';
 
 export interface DevFlags {
   readonly peers?: number;
@@ -217,7 +218,7 @@ async function prepare(session: Session, n: number, runtime: RuntimeChoice,
     cpuMilli: availableParallelism() * 1000, memoryBytes: Math.floor(totalmem() / session.peers),
     join: through, membership: known?.membership ?? 'none',
     encryptionKeyFile: known?.encryptionKeyFile ?? null,
-    audit: known?.audit ?? null,
+    audit: known?.audit ?? null, ...ownKubeletDirs(home),
   });
 }
 

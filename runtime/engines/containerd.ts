@@ -26,11 +26,14 @@ import { podImages } from './images/pod-images.ts';
 import type { ClusterImages } from './images/pod-images.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
 import { openPulledImages } from './images/pulled-images.ts';
+import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface ContainerdOptions extends SandboxOptions {
   /** Default: /run/containerd/containerd.sock. */
   readonly socket?: string | undefined;
   readonly images?: ClusterImages | undefined;
+  /** Without it, log collectors don't find the containers' logs. */
+  readonly podLogs?: PodLogs | undefined;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -45,7 +48,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
   const cri = connectCri(options.socket);
   const logs = new LogFiles(cri);
   const sandboxes = new Sandboxes(cri, options);
-  const containers = new Containers(cri, owner, sandboxes, logs);
+  const containers = new Containers(cri, owner, sandboxes, logs, options.podLogs);
   const parts = { cri, logs, sandboxes, containers, execs: new ExecProcesses() };
   const images = { store: containerdImages(cri), pulled: openPulledImages(dir) };
   const ofPods = podImages(images, dir, options.images);
@@ -63,7 +66,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
       case 'remove-image': return removeImage(images, call.id).then(() => ({ value: call.id }));
       case 'create-sandbox': return sandboxes.create(call.sandbox).then((sandbox) => ({ value: sandbox.id, sandbox }));
       case 'stop-sandbox': return { value: call.id, sandbox: await sandboxes.stop(call.id) };
-      case 'remove-sandbox': return sandboxes.remove(call.id).then(() => ({ value: call.id }));
+      case 'remove-sandbox': return containers.removeIn(call.id).then(() => sandboxes.remove(call.id)).then(() => ({ value: call.id }));
       case 'create-container':
         images.pulled.used(call.container.image);
         return { value: await containers.create(call.container, ofPods.local(call.container.image)) };

@@ -19,6 +19,7 @@ import { atLevel } from '../host/logging.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
 import type { ClusterImages } from './images/pod-images.ts';
 import { hostCgroups } from './shared/host-cgroups.ts';
+import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -33,6 +34,8 @@ export interface ContainersOptions {
   readonly podNetwork?: Pick<Traffic, 'openBridge' | 'reachesPods'>;
   /** Without it, images come only from registries. */
   readonly images?: ClusterImages;
+  /** Without it, log collectors don't find the containers' logs. */
+  readonly podLogs?: PodLogs | undefined;
   readonly deliver: (event: ContainersEvent) => void;
   readonly log: (line: string) => void;
 }
@@ -69,7 +72,7 @@ export async function probeEngineReach(settings: EngineSettings): Promise<Engine
 }
 
 async function openContainerd(options: ContainersOptions): Promise<Containers> {
-  const { endpoint: socket, owner, dir, hostIP, podNetwork, deliver, log } = options;
+  const { endpoint: socket, owner, dir, hostIP, podNetwork, images, podLogs, deliver, log } = options;
   const { checkContainerd } = await import('./containerd/check.ts');
   const { createContainerdRuntime } = await import('./containerd.ts');
   const { version, problems } = await checkContainerd(socket);
@@ -84,7 +87,7 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
   }
   const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
   if (version !== null) log(`containers run in containerd ${version}`);
-  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null, images: options.images });
+  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null, images, podLogs });
   async function uninstall(): Promise<void> {
     const { removeLeftovers } = await import('./containerd/leftovers.ts');
     await removeLeftovers(socket, () => false);
@@ -109,7 +112,7 @@ async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, nam
 }
 
 async function openDockerOrProcesses(options: ContainersOptions): Promise<Containers> {
-  const { choice, owner, dir, hostIP, deliver, log } = options;
+  const { choice, owner, dir, hostIP, images, podLogs, deliver, log } = options;
   const discovery = choice === 'process' ? { problem: '--runtime process' }
     : await selectEngine(dir, options.engine !== null);
   const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
@@ -119,7 +122,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
-    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images: options.images });
+    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images, podLogs });
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode()), dir), engine });
   }
   if ('isSlow' in discovery) throw new Error(`${problem}; try again once \`docker info\` answers, or use --runtime process`);
@@ -136,7 +139,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
     command }) =>
     [name, { path: tiny, args: entrypoint.slice(1), defaultArgs: command }]));
   const runtime = createProcessRuntime({
-    dir, deliver, builtins, hostIP, log,
+    dir, deliver, builtins, hostIP, log, podLogs,
   });
-  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir), engine: null });
+  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir, runtime.logOf), engine: null });
 }

@@ -6,7 +6,7 @@
 
 import Dockerode from 'dockerode';
 import type {
-  ContainerResources, ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
+  ContainerFact, ContainerResources, ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
 } from '../../cluster/ports.ts';
 import { sandboxImage } from './images/archive.ts';
 import { withApiVersion } from './docker/api-version.ts';
@@ -43,6 +43,7 @@ import type { OwnImages } from './images/own-images.ts';
 import { featuresOf, forgetFeatures } from './docker/features.ts';
 import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
+import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -58,6 +59,8 @@ export interface DockerOptions {
   /** False if this process can't connect to pod addresses, as with Docker Desktop. */
   readonly reachesPods?: boolean;
   readonly images?: ClusterImages | undefined;
+  /** Without it, log collectors don't find the containers' logs. */
+  readonly podLogs?: PodLogs | undefined;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -82,9 +85,11 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
-  const { owner, hostIP, network = null } = options;
+  const { owner, hostIP, podLogs, network = null } = options;
   const own = { store: dockerImages(docker), pulled: openPulledImages(options.dir) };
-  const machine: Machine = { docker, owner, hostIP, messages, network, ...own, images: podImages(own, options.dir, options.images) };
+  const machine: Machine = {
+    docker, owner, hostIP, messages, network, podLogs, ...own, images: podImages(own, options.dir, options.images),
+  };
   const watch = watchEngine(machine, (event) => {
     if (event.type === 'runtime-health') forgetFeatures(docker);
     options.deliver(event);
@@ -121,6 +126,7 @@ interface Machine extends OwnImages {
   readonly messages: Messages;
   readonly images: PodImages;
   readonly network: SandboxNetwork | null;
+  readonly podLogs: PodLogs | undefined;
 }
 
 async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal): Promise<Done> {
@@ -185,6 +191,8 @@ async function createContainer({ docker, owner, messages, pulled, images }: Mach
       ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
       ...confined,
       ...await mountConfig(mounts, seLinux),
+      Devices: spec.devices?.map(({ source, target, permissions }) =>
+        ({ PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions })),
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
       Runtime: sandbox?.HostConfig.Runtime, PidsLimit: spec.pidsLimit,
@@ -211,12 +219,18 @@ async function update({ docker, messages }: Machine, id: string, resources: Cont
   return { value: id, container: await messages.factOf(await container.inspect()) };
 }
 
-async function start({ docker, messages }: Machine, id: string): Promise<Done> {
-  const container = docker.getContainer(id);
+async function start(machine: Machine, id: string): Promise<Done> {
+  const container = machine.docker.getContainer(id);
   await startIfStopped(container);
-  const info = await container.inspect();
+  return { value: id, container: await adopt(machine, await container.inspect()) };
+}
+
+/** What follows a container's start. A list repeats it: the peer may have died, and systemd resets cgroups when it reloads. */
+async function adopt({ messages, podLogs }: Machine, info: Dockerode.ContainerInspectInfo): Promise<ContainerFact> {
   await setOomGroup(info);
-  return { value: id, container: await messages.factOf(info) };
+  const fact = await messages.factOf(info);
+  podLogs?.publish(fact, info.LogPath);
+  return fact;
 }
 
 async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Done> {
@@ -242,8 +256,9 @@ async function nameOf(docker: Dockerode, id: string): Promise<string | null> {
 }
 
 /** 404: gone already; 409: its removal is under way. */
-async function erase({ docker, messages }: Machine, id: string, name: string): Promise<void> {
+async function erase({ docker, messages, podLogs }: Machine, id: string, name: string): Promise<void> {
   await ignoring([404, 409], docker.getContainer(id).remove({ force: true, v: true }));
+  podLogs?.withdraw(id);
   await messages.drop(name);
 }
 
@@ -262,7 +277,7 @@ async function removeSandbox(machine: Machine, id: string): Promise<Done> {
 }
 
 async function list(machine: Machine): Promise<Done> {
-  const { docker, owner, messages } = machine;
+  const { docker, owner, podLogs } = machine;
   const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
   const sandboxes = [], containers = [];
   for (const { Id: id } of found) {
@@ -275,10 +290,9 @@ async function list(machine: Machine): Promise<Done> {
       sandboxes.push(await observeSandbox(machine, info));
       continue;
     }
-    // The peer may have died right after the start, and systemd resets the setting when it reloads.
-    await setOomGroup(info);
-    containers.push(await messages.factOf(info));
+    containers.push(await adopt(machine, info));
   }
+  podLogs?.sweep(containers);
   return { value: '', list: { sandboxes, containers } };
 }
 

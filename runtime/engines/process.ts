@@ -24,11 +24,12 @@ import type { LogReader } from './shared/log-reader.ts';
 import { openMountNamespaces } from './process/mount-namespace.ts';
 import { ownIdentity } from '../host/proc.ts';
 import { openRecords, recordId, sandboxFact } from './process/record.ts';
-import type { SandboxRecord } from './process/record.ts';
+import type { ContainerRecord, SandboxRecord } from './process/record.ts';
 import { findTools, peerFile, writeShim } from './process/shim.ts';
 import { usageOfSessions } from './process/usage.ts';
 import { machineUsage } from '../host/machine.ts';
 import type { RuntimeUsage } from '../../cluster/usage.ts';
+import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface ProcessRuntimeOptions {
   /** This runtime's own directory; made if it is not there. */
@@ -38,10 +39,14 @@ export interface ProcessRuntimeOptions {
   readonly builtins?: Builtins;
   /** The node's address. On a loopback address each pod gets one of its own; else pods share this one. */
   readonly hostIP: string;
+  /** Without it, log collectors don't find the containers' logs. */
+  readonly podLogs?: PodLogs | undefined;
   readonly log?: (line: string) => void;
 }
 
 export interface ProcessRuntime extends ContainersPort {
+  /** A container's log, if that isn't in its directory. */
+  logOf(id: string): string | undefined;
   /** Ends the adapter. The containers go on. */
   close(): Promise<void>;
 }
@@ -75,7 +80,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
     // The last output of a program that has just exited may still be on its way into the log.
     const follow = log.follow || (log.tailLines === null && container.fact().state === 'exited');
     const reader = createLogReader({
-      dir: engine.dirOf(id), mergesStreams: true, ended: () => container.logEnded(),
+      dir: engine.dirOf(id), path: container.record().logPath, mergesStreams: true, ended: () => container.logEnded(),
       chunk: (data) => deliver({ type: 'log-chunk', stream, data }),
       end(error) {
         endLog(stream);
@@ -89,6 +94,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
   setImmediate(() => deliver({ type: 'runtime-health', up: true, message: '' }));
   return {
     name: 'process',
+    logOf: (id) => engine.container(id)?.record().logPath,
     call(op, call) {
       setImmediate(() => {
         engine.perform(call).then(
@@ -124,7 +130,7 @@ function failureOf(error: unknown): RuntimeFailure {
 /** Sandboxes and containers, and what can be done with them. */
 function createEngine(options: ProcessRuntimeOptions, deliver: (event: ContainersEvent) => void) {
   // Programs are started in directories of their own.
-  const { hostIP, builtins = {} } = options, dir = resolve(options.dir);
+  const { hostIP, podLogs, builtins = {} } = options, dir = resolve(options.dir);
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const records = openRecords(dir);
   const self = ownIdentity();
@@ -248,10 +254,15 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     }
     const mounts = namespaces.select(spec.mounts ?? []);
     if ('error' in mounts) throw refused(mounts.error);
-    const record = { id, spec: { ...spec, mounts }, imageId: image };
+    const record = { id, spec: { ...spec, mounts }, imageId: image, logPath: podLogs?.prepare(spec) };
     records.saveContainer(record);
     containers.set(id, createProcessContainer(machine, record));
+    publishLog(record);
     return id;
+  }
+
+  function publishLog({ id, spec, logPath = join(records.containerDir(id), 'log') }: ContainerRecord): void {
+    podLogs?.publish({ ...spec, id }, logPath);
   }
 
   async function start(id: string): Promise<Done> {
@@ -281,6 +292,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     const container = containers.get(id);
     if (container === undefined) return;
     await container.destroy();
+    podLogs?.withdraw(id);
     if (containers.delete(id)) deliver({ type: 'container-gone', id });
   }
 
@@ -294,10 +306,10 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
 
   function list(): NonNullable<Done['list']> {
     for (const container of containers.values()) container.refresh();
-    return {
-      sandboxes: records.sandboxes().map(sandboxFact),
-      containers: [...containers.values()].map((container) => container.fact()),
-    };
+    const facts = [...containers.values()].map((container) => container.fact());
+    for (const container of containers.values()) publishLog(container.record());
+    podLogs?.sweep(facts);
+    return { sandboxes: records.sandboxes().map(sandboxFact), containers: facts };
   }
 
   function usage(): RuntimeUsage {

@@ -29,8 +29,22 @@ export const podMarker = '.shoal-pod';
 export const isPodDirectory = (name: string, parent: string): boolean =>
   podUidPattern.test(name) || existsSync(join(parent, name, podMarker));
 
-export const podLayout: Layout = [trees('volumes', 'subpaths', 'etc', 'ready'), files(podMarker)];
+/** Leads to a pod's folder in the kubelet's root directory, if its volumes are there. */
+export const kubeletPodLink = 'kubelet';
+
+export const podLayout: Layout = [trees('volumes', 'subpaths', 'etc', 'ready'), files(podMarker, kubeletPodLink)];
 export const podsLayout: Layout = [{ name: isPodDirectory, holds: podLayout }, trees('.probe')];
+
+/** In a kubelet's directory outside the data directory, this file names the data directory of the peer that uses it. */
+export const kubeletDirMarker = '.shoal-owner';
+export const kubeletRootFolders: readonly string[] = ['pods', 'plugins', 'plugins_registry', 'device-plugins'];
+export const kubeletRootLayout: Layout = [trees(...kubeletRootFolders, 'pod-resources')];
+export const podLogsLayout: Layout = [trees('[a-z\\d-]+_[^_]+_[\\w%-]+')];
+export const containerLinksLayout: Layout = [files('[^_]+_[a-z\\d-]+_[a-z\\d-]+-[0-9a-f]{64}.log')];
+/** Stands in for the kubelet's directories where those are taken. */
+export const ownKubeletLayout: Layout = [
+  ...kubeletRootLayout, folder('logs', folder('pods', ...podLogsLayout), folder('containers', ...containerLinksLayout)),
+];
 
 export const disksLayout: Layout = [files('[0-9a-f]{16}')];
 
@@ -39,6 +53,7 @@ const attachmentEntry = folder(`pvc-${uid}.[\\w-]+`, files('disk'), folder('moun
 
 const runtimeLayout: Layout = [
   files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses', 'volume-tasks.lock'),
+  files('kubelet-dirs.json'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('logs', trees('[\\w-]+_\\d+')),
@@ -59,7 +74,10 @@ export const parts = {
   ],
   images: [folder('image-store', files('[0-9a-f]{64}-\\d+.zst', `${uid}.tmp`))],
   process: [files('pid', `lock(.${uid})?`)],
-  pods: [folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout), folder('attachments', attachmentEntry)],
+  pods: [
+    folder('runtime', ...runtimeLayout), folder('pods', ...podsLayout), folder('attachments', attachmentEntry),
+    folder('kubelet', ...ownKubeletLayout),
+  ],
   volumes: [folder('volumes', trees(`pvc-${uid}~?`, 'shoal-snapshot'), files(`pvc-${uid}.[\\w-]+.(img~?|state)`))],
 } as const satisfies Record<string, Layout>;
 

@@ -45,6 +45,8 @@ export function thresholdOf(thresholds: Thresholds | undefined, signal: Pressure
 
 export interface PressureOptions {
   readonly dir: string;
+  /** Where pods' volumes are, if not in `dir`. */
+  readonly podsDir?: string;
   readonly storage: RuntimeStorage;
   /** Each replaces the default of its signal. */
   readonly thresholds: Thresholds | undefined;
@@ -63,7 +65,8 @@ interface Place {
   readonly device: number | null;
 }
 
-export function createPressure({ dir, storage, thresholds, deliver }: PressureOptions): PressurePort {
+export function createPressure(options: PressureOptions): PressurePort {
+  const { dir, podsDir = join(dir, 'pods'), storage, thresholds, deliver } = options;
   let root: string | null = null, containerRoot: string | null = null, rootAsked = false;
   const deviceOf = singleFlight((path) => stat(path).then(({ dev }) => dev, () => null));
   const spaceOf = singleFlight((path) => statfs(path));
@@ -75,9 +78,17 @@ export function createPressure({ dir, storage, thresholds, deliver }: PressureOp
       .then((paths) => { [root, containerRoot] = paths; }, () => { rootAsked = false; });
   }
 
+  /** If pods have another disk than the peer, `nodefs` is the one with less room. */
+  async function nodeDisk(): Promise<string> {
+    if (options.podsDir === undefined) return dir;
+    const [own = 0, pods = 0] = await Promise.all([dir, podsDir].map((path) =>
+      spaceOf(path).then(({ bavail, bsize }) => bavail * bsize, () => Infinity)));
+    return pods < own ? podsDir : dir;
+  }
+
   async function findDisks(): Promise<Place[]> {
     const places: Place[] = [];
-    for (const [disk, path] of [['nodefs', dir], ['imagefs', root], ['containerfs', containerRoot]] as const) {
+    for (const [disk, path] of [['nodefs', await nodeDisk()], ['imagefs', root], ['containerfs', containerRoot]] as const) {
       if (path === null) continue;
       const device = await deviceOf(path);
       if (disk !== 'containerfs' || places.every((place) => place.device !== device)) places.push({ disk, path, device });
@@ -113,7 +124,7 @@ export function createPressure({ dir, storage, thresholds, deliver }: PressureOp
     if (!rootAsked) findRoots();
     const places = await findDisks(), before = await readSignals(places);
     const lacksInodes = Object.entries(before).some(([signal, each]) => signal.endsWith('inodesFree') && each.available < each.threshold);
-    const podsDevice = await deviceOf(join(dir, 'pods')) ?? places[0]?.device, imagesDevice = root === null ? undefined : await deviceOf(root);
+    const podsDevice = await deviceOf(podsDir) ?? places[0]?.device, imagesDevice = root === null ? undefined : await deviceOf(root);
     const contents = places.map(({ disk, device }) => {
       const used: Record<DiskUnit, Record<string, number>> = { bytes: {}, inodes: {} };
       return { disk, device, used };

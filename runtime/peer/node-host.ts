@@ -8,8 +8,10 @@ import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import type { ClusterImages } from '../engines/images/pod-images.ts';
 import { createProbes } from '../engines/probes.ts';
 import { createFlowStreams } from '../engines/probes/flow-streams.ts';
+import { createPodLogs } from '../engines/shared/pod-logs.ts';
 import { containerProcesses, createWatchdog } from '../engines/watchdog.ts';
 import { createClock } from '../host/clock.ts';
+import { openLogDirs } from '../host/kubelet-dirs.ts';
 import { atLevel } from '../host/logging.ts';
 import { createPressure } from '../host/pressure.ts';
 import { createRandomPort } from '../host/random.ts';
@@ -22,6 +24,7 @@ import { createReplicatedStorage } from '../storage/replicated.ts';
 import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumeTasks } from '../storage/tasks.ts';
 import { createVolumes } from '../storage/volumes.ts';
+import { prepareKubeletRoot } from './kubelet-root.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
 import { listensEverywhere, openTraffic } from './network-settings.ts';
 import { nodeConfig } from './node-config.ts';
@@ -50,8 +53,9 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
   const warn = atLevel(log, 'warn');
   const flows = createFlowStreams((): ContainersPort => containers);
   const traffic = await openTraffic(given, peerId, warn);
+  const dirs = { dir, settings: given, log: warn }, logDirs = await withRoomAsync(dir, () => openLogDirs(dirs));
   const containers = await withRoomAsync(dir, () => openContainers({
-    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore,
+    podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore, podLogs: createPodLogs(logDirs, warn),
     choice: given.runtime, engine: given.engine, dir: join(dir, 'runtime'), owner: peerId,
     hostIP: given.hostIP, deliver: flows.intercept(deliver), log,
   }));
@@ -61,13 +65,15 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
-  const kubelet = await kubeletSettings(dir, settings, containers.name, warn);
+  const kubeletRoot = await withRoomAsync(dir, () => prepareKubeletRoot(dirs, files));
+  const kubelet = { ...await kubeletSettings(dir, settings, containers.name, warn), rootDir: kubeletRoot.path };
   const clock = createClock(deliver);
   const dns = createDns({ deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(peerId));
   traffic.onGateway(dns.setAddress);
   const pressure = createPressure({
     dir, storage: containers.storage, thresholds: settings.evictionHard, deliver,
+    ...kubeletRoot.holdsVolumes && { podsDir: kubeletRoot.path },
   });
   const watchdog = createWatchdog({
     runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: peerId, nowMs: clock.nowMs,
@@ -89,7 +95,7 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
       dns, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
       clock, random: createRandomPort(), containers, traffic,
       volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver }),
-      volumes: createVolumes({ dir, engine: containers.files, deliver, log: warn }),
+      volumes: createVolumes({ dir, kubeletRoot, engine: containers.files, deliver, log: warn }),
       trace: { event: traceTo(log, settings.logLevel === 'debug') },
     },
     async close() {

@@ -46,6 +46,9 @@ export interface Settings extends LogSettings {
   /** What these two leave out keeps its default. */
   readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
   readonly kubeletPort?: number | undefined;
+  /** Absent: the kubelet's standard paths if they are free, else folders of the data directory. */
+  readonly kubeletRootDir?: string | undefined;
+  readonly podLogsDir?: string | undefined;
   readonly containerMaxPids?: number | undefined;
   readonly podVolumeFilesMax?: number | undefined;
   readonly imageGc?: KubeletSettings['imageGc'];

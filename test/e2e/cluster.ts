@@ -23,6 +23,9 @@ import { connectClient } from './client.ts';
 import type { ApiClient } from './client.ts';
 import { leftovers } from './leftovers.ts';
 
+// Peers inherit this, and leave the host's /var/log and /var/lib/kubelet alone.
+process.env['SHOAL_SHARED_HOST'] = '1';
+
 export interface ClusterOptions {
   readonly peers: number;
   readonly runtime: 'docker' | 'process';

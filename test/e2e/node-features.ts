@@ -1,10 +1,11 @@
 // Resize, runtime handlers, profiles, the PID limit and the kubelet's pages, on the peers of pod-lifecycle.test.ts.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { isReady } from '../../cluster/objects/conditions.ts';
 import { freePort } from '../ports.ts';
+import { until } from './cluster.ts';
 
 export const nodeFlags = async (runtime) =>
   ['--kubelet-port', String(await freePort()), ...runtime === 'docker' ? ['--container-max-pids', '200'] : []];
@@ -35,6 +36,20 @@ export function nodeFeatureTests(on, { runtime, image, create, waitFor }) {
       const script = cgroupValue('cpu', 'cpu.cfs_quota_us', 'cpu.max') + cgroupValue('memory', 'memory.limit_in_bytes', 'memory.max');
       assert.is(await run(peer, 'sized', script), `${cpu * 100}\n${mebibytes * 2 ** 20}\n`);
     }
+  });
+
+  on("a collector finds a container's log, which goes away with the pod", async (cluster) => {
+    const peer = cluster.peer(1), command = ['sh', '-c', `echo for the collector; ${idle[2]}`];
+    await create(peer, 'talker', { containers: [{ name: 'main', image, command }] });
+    const { metadata, status } = await waitFor(peer, 'talker', 'ready', isReady);
+    const folder = join(peer.dir, 'kubelet/logs/pods', `default_talker_${metadata.uid}`);
+    const link = join(peer.dir, 'kubelet/logs/containers', `talker_default_main-${status.containerStatuses[0].containerID.split('://')[1]}.log`);
+    // Only root may read Docker's files.
+    for (const path of runtime === 'docker' && process.getuid() !== 0 ? [] : [join(folder, 'main/0.log'), link]) {
+      await until(`${path} has the line`, () => existsSync(path) && readFileSync(path, 'utf8').includes('for the collector'), 60_000);
+    }
+    await peer.kubectlOk('delete', 'pod', 'talker');
+    assert.equal([existsSync(folder), lstatSync(link, { throwIfNoEntry: false })], [false, undefined]);
   });
 
   if (runtime !== 'docker') return;

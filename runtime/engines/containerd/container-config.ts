@@ -18,9 +18,9 @@ const maskedPaths = [
 const readOnlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
 export function containerConfig(spec: ContainerSpec, image: Image, cgroups: HostCgroups = hostCgroups()): ContainerConfig {
-  const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, mounts = [] } = spec;
+  const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, devices, mounts = [] } = spec;
   return {
-    metadata: { name, attempt }, image: { name: image.id }, command, args, workingDir, env, stdin, stdinOnce, tty,
+    metadata: { name, attempt }, image: { name: image.id }, command, args, workingDir, env, stdin, stdinOnce, tty, devices,
     mounts: mounts.map((mount) => ({ ...mount, propagation: propagationMode[mount.propagation ?? 'None'] })),
     linux: {
       resources: {

@@ -1,7 +1,7 @@
-// Creates, finds and removes one peer's containers. Each has a directory with its log and termination message.
+// Creates, finds and removes one peer's containers. Each has a directory with its termination message.
 
 import { mkdir, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
@@ -21,26 +21,40 @@ import type { Sandboxes } from './sandboxes.ts';
 import { imageRef } from '../images/image-ref.ts';
 import type { LocalImage } from '../images/pod-images.ts';
 import { hostCgroups } from '../shared/host-cgroups.ts';
+import { removeLog } from '../shared/pod-logs.ts';
+import type { PodLogs } from '../shared/pod-logs.ts';
 
 const messageFile = 'termination-message';
+/** The name of a log that is in its container's directory, as in earlier releases. */
+const ownLog = 'log';
+
+const dirOf = ({ labels, logPath }: Container): string => labels[label.dir] ?? dirname(logPath);
+
+/** What a container has on disk outside containerd. */
+export const filesOf = (container: Container): string[] =>
+  [dirOf(container), ...basename(container.logPath) === ownLog ? [] : [container.logPath, `${container.logPath}.1`]];
 
 export class Containers {
   readonly #cri: CriClient;
   readonly #owner: string;
   readonly #sandboxes: Sandboxes;
   readonly #logs: LogFiles;
+  readonly #podLogs: PodLogs | undefined;
 
-  constructor(cri: CriClient, owner: string, sandboxes: Sandboxes, logs: LogFiles) {
+  constructor(cri: CriClient, owner: string, sandboxes: Sandboxes, logs: LogFiles, podLogs?: PodLogs) {
     this.#cri = cri;
     this.#owner = owner;
     this.#sandboxes = sandboxes;
     this.#logs = logs;
+    this.#podLogs = podLogs;
   }
 
   async list(): Promise<ContainerFact[]> {
     const ids = await this.#idsWith({ [label.owner]: this.#owner });
     const containers = await Promise.all(ids.map((id) => nullIfGone(this.get(id))));
-    return Promise.all(containers.filter((container) => container !== null).map((container) => this.factOf(container)));
+    const facts = await Promise.all(containers.filter((container) => container !== null).map((container) => this.#published(container)));
+    this.#podLogs?.sweep(facts);
+    return facts;
   }
 
   async get(id: string): Promise<Container> {
@@ -59,18 +73,18 @@ export class Containers {
     ]);
     if (existing !== undefined) return existing;
     if (image === null) throw new Error(`No such image: ${spec.image}`);
-    const folder = `${spec.name}_${spec.attempt}`;
-    const dir = join(this.#sandboxes.dirOf(sandbox.labels), folder);
+    const dir = join(this.#sandboxes.dirOf(sandbox.labels), `${spec.name}_${spec.attempt}`);
     await mkdir(dir, { recursive: true, mode: 0o700 });
+    const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog), logDirectory = dirname(dirname(log));
     const labels = {
-      ...identity, ...specLabels(spec),
+      ...identity, ...specLabels(spec), [label.dir]: dir,
       [label.imageId]: image.id, [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
       [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
     };
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
-      config: { ...containerConfig(await withMessageFile(spec, dir), image), labels, logPath: join(folder, 'log') },
-      sandboxConfig: this.#sandboxes.configOf(sandbox.labels, { security: { privileged: spec.security?.privileged } }),
+      config: { ...containerConfig(await withMessageFile(spec, dir), image), labels, logPath: relative(logDirectory, log) },
+      sandboxConfig: { ...this.#sandboxes.configOf(sandbox.labels, { security: { privileged: spec.security?.privileged } }), logDirectory },
     });
     return id;
   }
@@ -85,7 +99,7 @@ export class Containers {
     await this.#cri.call('StartContainer', { id });
     // systemd writes its own limit when it creates the scope.
     if (limitsPids && parent === cgroupParents.systemd) limitPids(parent, id, pidsLimit);
-    return this.factOf(await this.get(id));
+    return this.#published(await this.get(id));
   }
 
   async stop(id: string, graceMs: number): Promise<void> {
@@ -107,7 +121,20 @@ export class Containers {
     const container = await nullIfGone(this.get(id));
     if (container === null) return;
     await nullIfGone(this.#cri.call('RemoveContainer', { id }));
-    await rm(dirname(container.logPath), { recursive: true, force: true });
+    this.#podLogs?.withdraw(id);
+    if (basename(container.logPath) !== ownLog) removeLog(container.logPath);
+    await rm(dirOf(container), { recursive: true, force: true });
+  }
+
+  /** containerd would remove them with their sandbox, but not their logs. */
+  async removeIn(sandbox: string): Promise<void> {
+    await Promise.all((await this.#idsWith({ [label.owner]: this.#owner, [label.sandbox]: sandbox })).map((id) => this.remove(id)));
+  }
+
+  async #published(container: Container): Promise<ContainerFact> {
+    const fact = await this.factOf(container);
+    this.#podLogs?.publish(fact, container.logPath);
+    return fact;
   }
 
   async factOf(container: Container): Promise<ContainerFact> {
@@ -136,7 +163,7 @@ export class Containers {
   }
 
   async #terminationMessage(container: Container): Promise<string> {
-    const message = container.message || firstBytes(join(dirname(container.logPath), messageFile));
+    const message = container.message || firstBytes(join(dirOf(container), messageFile));
     if (message !== '' || container.exitCode === 0 || container.labels[label.messageFromLog] === undefined) return message;
     return (await this.#logs.lastLines(container, logLinesMax)).subarray(-logBytesMax).toString().trimEnd();
   }

@@ -6,6 +6,8 @@ import type { Labels } from '../shared/labels.ts';
 
 export const label = {
   ...sharedLabel,
+  /** The directory with a container's termination message. */
+  dir: 'dev.shoal.dir',
   hostname: 'dev.shoal.hostname',
   cgroupParent: 'dev.shoal.cgroup-parent',
   imageId: 'dev.shoal.image-id',

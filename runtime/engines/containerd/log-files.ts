@@ -75,7 +75,7 @@ export class LogFiles {
       if (closed) return;
       removedWith = [id, labels[label.sandbox]];
       reader = createLogReader({
-        dir: dirname(logPath), mergesStreams: true, chunk, end,
+        dir: dirname(logPath), path: logPath, mergesStreams: true, chunk, end,
         ended: () => !this.#active.has(id),
         isRotating: () => options.follow && this.#active.get(id)?.rotating === true,
       }, options, earlyCredit);

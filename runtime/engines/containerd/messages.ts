@@ -62,6 +62,7 @@ const containerConfig = {
   mounts: [7, {
     target: [1, 'string'], source: [2, 'string'], readOnly: [3, 'bool'], relabel: [4, 'bool'], propagation: [5, 'int64'],
   }, 'repeated'],
+  devices: [8, { target: [1, 'string'], source: [2, 'string'], permissions: [3, 'string'] }, 'repeated'],
   labels: [9, 'map'],
   logPath: [11, 'string'],
   stdin: [12, 'bool'],

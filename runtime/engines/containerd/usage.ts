@@ -1,6 +1,6 @@
 // Reads the CPU, memory, network and disk use of one peer's containers.
 
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { RuntimeUsage, UsageDetails } from '../../../cluster/usage.ts';
 import { interfacesOf } from '../../host/counters.ts';
 import { machineUsage } from '../../host/machine.ts';
@@ -8,6 +8,7 @@ import type { RuntimeStorage } from '../../host/pressure.ts';
 import { sharesOf, storageOf } from '../shared/runtime-storage.ts';
 import { cgroupDetails } from './cgroups.ts';
 import type { CriClient } from './client.ts';
+import { filesOf } from './containers.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { label } from './labels.ts';
 import { sandboxReady } from './messages.ts';
@@ -58,8 +59,7 @@ export function containerdStorage(cri: CriClient): RuntimeStorage {
       const { container } = await cri.call('ContainerStatus', { id });
       const layer = (await cri.call('ListContainerStats', { filter: { id } })).stats[0]?.writableLayer;
       const root = await containerRoot();
-      // The first holds the log and the termination message.
-      const paths = [...container?.logPath ? [dirname(container.logPath)] : [], ...root === null ? [] : [join(root, 'containers', id, 'volumes')]];
+      const paths = [...container ? filesOf(container) : [], ...root === null ? [] : [join(root, 'containers', id, 'volumes')]];
       return [{ path: null, amount: (unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0 }, ...await sharesOf(paths, unit)];
     },
   });

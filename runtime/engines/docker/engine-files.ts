@@ -75,13 +75,16 @@ async function copyRoot(from: Dockerode.Container, to: Dockerode.Container): Pro
   }
 }
 
+export async function sharesFiles(engine: EngineFiles, path: string): Promise<boolean> {
+  const probe = await mkdtemp(join(path, '.probe'));
+  // An engine that is down makes the node NotReady. It must not keep the peer from voting.
+  return engine.sees(probe).catch(() => true).finally(() => rmdir(probe));
+}
+
 /** Rejects if no container could start, because the engine can't mount what the peer writes to `dir`. */
 export async function requireSharedFiles(engine: EngineFiles, dir: string): Promise<void> {
   const path = resolve(dir);
-  const probe = await mkdtemp(join(path, '.probe'));
-  // An engine that is down makes the node NotReady. It must not keep the peer from voting.
-  const shared = await engine.sees(probe).catch(() => true).finally(() => rmdir(probe));
-  if (shared) return;
+  if (await sharesFiles(engine, path)) return;
   throw new Error(`the Docker engine can't see ${path}, which holds the files that pods mount. `
     + 'If DOCKER_HOST names another host, run the peer on that host. '
     + `If the peer runs in a container, add --volume ${path}:${path}:rshared. `

@@ -8,10 +8,10 @@
 // Source: Kubernetes, "CRI: Log management" (kubernetes/design-proposals, kubelet-cri-logging).
 
 import {
-  appendFileSync, closeSync, existsSync, fstatSync, openSync, readFileSync, readSync, readdirSync, renameSync,
-  rmSync, statSync, writeFileSync,
+  appendFileSync, closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync, readSync, readdirSync,
+  renameSync, rmSync, statSync, writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 
@@ -34,8 +34,8 @@ const recordBytesMax = 16 * 1024;
 const turnBytesMax = 256 * 1024;
 
 /** `tty`: a prompt is shown at once, and not when its line is over. */
-export function createCollector(dir: string, tty: boolean): Collector {
-  const file = join(dir, 'progress.json'), log = join(dir, 'log');
+export function createCollector(dir: string, tty: boolean, log: string = join(dir, 'log')): Collector {
+  const file = join(dir, 'progress.json');
   const progress: Progress = readProgress(file);
   let lastStampMs = 0;
 
@@ -69,8 +69,9 @@ export function createCollector(dir: string, tty: boolean): Collector {
     const parts = records.flatMap(({ bytes, whole }) =>
       [Buffer.from(`${prefix}${whole ? 'F' : 'P'} `), bytes, newline]);
     const size = existsSync(log) ? statSync(log).size : 0;
-    if (size > limits.containerLogBytesMax) renameSync(log, join(dir, 'log.1'));
-    appendFileSync(log, Buffer.concat(parts), { mode: 0o600 });
+    if (size > limits.containerLogBytesMax) renameSync(log, `${log}.1`);
+    if (size === 0) mkdirSync(dirname(log), { recursive: true });
+    appendFileSync(log, Buffer.concat(parts), { mode: 0o640 });
   }
 
   return { collect, done: () => progress.done };

@@ -29,6 +29,7 @@ import { throughShells } from './variables.ts';
 import { allowedScore } from '../../host/oom-score.ts';
 import { unlessDiskFull } from './full-disk.ts';
 import { processMark } from './process-mark.ts';
+import { removeLog } from '../shared/pod-logs.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -111,7 +112,7 @@ const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 
 export function createProcessContainer(machine: Machine, initial: ContainerRecord): ProcessContainer {
   const { records, groups } = machine, { id } = initial, dir = records.containerDir(initial.id);
-  const collector = createCollector(dir, initial.spec.tty);
+  const collector = createCollector(dir, initial.spec.tty, initial.logPath);
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
   let last = records.life(record).state, released = false, moreAtMs = 0, stops = 0;
@@ -363,6 +364,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     unwatch();
     // A killed process keeps its group for a moment longer.
     await until(() => groups.remove(id), killTimeoutMs);
+    if (record.logPath !== undefined) removeLog(record.logPath);
     records.removeContainer(id);
     released = true;
     for (const wake of [...waiting, ...listeners]) wake();
@@ -433,11 +435,11 @@ function environment({ spec }: ContainerRecord, dir: string, place: Place): Reco
 }
 
 /** The start error; else the termination message; else, if the spec wants it and it failed, the log's end. */
-function lastWords(dir: string, { failed, spec }: ContainerRecord, { exitCode }: Life): string {
+function lastWords(dir: string, { failed, spec, logPath }: ContainerRecord, { exitCode }: Life): string {
   if (failed !== undefined) return failed.message;
   const said = read(join(dir, 'message')).subarray(0, messageBytesMax).toString('utf8');
   if (said !== '' || exitCode === 0 || spec.terminationMessagePolicy !== 'FallbackToLogsOnError') return said;
-  const lines = read(join(dir, 'log')).toString('utf8').trimEnd().split('\n').slice(-logMessageLinesMax);
+  const lines = read(logPath ?? join(dir, 'log')).toString('utf8').trimEnd().split('\n').slice(-logMessageLinesMax);
   const text = lines.map((line) => line.split(' ').slice(3).join(' ')).join('\n');
   return Buffer.from(text).subarray(-logMessageBytesMax).toString('utf8');
 }

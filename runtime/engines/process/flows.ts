@@ -153,7 +153,7 @@ function attach(
   };
   const log = { follow: true, timestamps: false, tailLines: 0, sinceMs: null };
   const reader = createLogReader({
-    dir, ended: () => container.logEnded(), end,
+    dir, path: container.record().logPath, ended: () => container.logEnded(), end,
     chunk(data, isError) {
       const channel = isError ? 'stderr' : 'stdout';
       if (isError ? target.stderr || target.tty : target.stdout) {

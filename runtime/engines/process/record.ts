@@ -3,7 +3,7 @@
 //     sandboxes/ID/sandbox.json
 //     containers/ID/container.json      what was asked for, and why it could not start
 //     containers/ID/begun pid exit …    what the shim writes (see shim.ts)
-//     containers/ID/log log.1           its output in Kubernetes' log format
+//     containers/ID/log log.1           its output in Kubernetes' log format, unless `logPath` names another place
 //     containers/ID/message             its termination message
 //     containers/ID/work/               its working directory, unless the spec names one
 //
@@ -31,6 +31,8 @@ export interface ContainerRecord {
   readonly id: string;
   readonly spec: ContainerSpec;
   readonly imageId: string;
+  /** Its log, if that isn't in its directory. */
+  readonly logPath?: string | undefined;
   /** Why it could not be started, and the exit code that stands for it. */
   readonly failed?: { readonly message: string; readonly code: number; readonly atMs: number };
 }

@@ -17,6 +17,8 @@ export interface LogReader {
 export interface LogSource {
   /** The container's directory. */
   readonly dir: string;
+  /** The log, if it isn't `log` in that directory. */
+  readonly path?: string | undefined;
   /** A chunk may mix stdout and stderr. */
   readonly mergesStreams?: boolean;
   /** Nothing will be appended any more. */
@@ -33,7 +35,7 @@ const blockBytes = 64 * 1024;
 const errorMark = ' stderr ';
 
 export function createLogReader(source: LogSource, options: LogOptions, credit: number): LogReader {
-  const lines = createLineReader(source.dir, options.tailLines);
+  const lines = createLineReader(source.path ?? join(source.dir, 'log'), options.tailLines);
   let granted = credit, closed = false, pending: Buffer = Buffer.alloc(0), isError = false;
   /** A record that was read, but belongs to the other stream than `pending`. */
   let lookahead: Buffer | null = null;
@@ -117,8 +119,8 @@ function render(line: Buffer, { timestamps, sinceMs }: LogOptions): Buffer {
 }
 
 /** Line by line through `log.1` and `log`, and through what they are renamed to meanwhile. */
-function createLineReader(dir: string, tailLines: number | null) {
-  const current = join(dir, 'log'), older = join(dir, 'log.1');
+function createLineReader(current: string, tailLines: number | null) {
+  const older = `${current}.1`;
   let fd: number | null = null, inode = 0, position = 0, buffer: Buffer = Buffer.alloc(0);
 
   function open(path: string, at: number): void {

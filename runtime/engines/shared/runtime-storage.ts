@@ -64,8 +64,14 @@ export async function logBytes(path: string): Promise<number> {
 }
 
 /** Counts a container's log and default working directory. What it writes elsewhere on the host is unknown. */
-export function processStorage(runtimeDir: string): RuntimeStorage {
-  return storageOf({ root: async () => null, shares: (id, unit) => sharesOf([join(runtimeDir, 'containers', id)], unit) });
+export function processStorage(runtimeDir: string, logOf: (id: string) => string | undefined = () => undefined): RuntimeStorage {
+  return storageOf({
+    root: async () => null,
+    async shares(id, unit) {
+      const log = logOf(id);
+      return sharesOf([join(runtimeDir, 'containers', id), ...log === undefined ? [] : [log, `${log}.1`]], unit);
+    },
+  });
 }
 
 export function storageOf(storage: Omit<RuntimeStorage, 'usedBytes'> & Required<Pick<RuntimeStorage, 'shares'>>): RuntimeStorage {

@@ -13,8 +13,9 @@ import { isMounted, mount } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { createOpenDirectory } from './ownership.ts';
 
-export async function memoryDirectory(storage: NodeStorage, call: SetUpCall): Promise<string> {
-  const { source, fsGroup } = call, path = storage.podPath(call.pod, 'volumes', call.name);
+/** `path` is the volume's place on disk. */
+export async function memoryDirectory(storage: NodeStorage, call: SetUpCall, path: string): Promise<string> {
+  const { source, fsGroup } = call;
   const memory = await exists(path) ? null : await storage.createMemory(call.pod);
   if (memory !== null && await staysShared(storage, call, join(memory, call.name))) {
     return createOpenDirectory(join(memory, call.name), fsGroup);

@@ -5,6 +5,7 @@ import { constants, mkdirSync, readdirSync, realpathSync } from 'node:fs';
 import { access, lstat, mkdir, mkdtemp, readdir, realpath, rmdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoring } from './file-tree.ts';
+import type { KubeletRoot } from './kubelet-root.ts';
 import { mount, unmountWithin } from './mounts.ts';
 
 export interface NodeStorageOptions {
@@ -12,6 +13,7 @@ export interface NodeStorageOptions {
   readonly dir: string;
   /** Omitted if containers run as the peer's own processes. */
   readonly engine?: EngineFiles | undefined;
+  readonly kubeletRoot?: KubeletRoot | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -30,6 +32,7 @@ export interface EngineFiles {
 export interface StoragePaths {
   /** The peer's directory, without links. */
   readonly dir: string;
+  readonly kubeletRoot?: KubeletRoot | undefined;
   podPath(...names: string[]): string;
   /** Without a handle, the directory of all claims. It may be a link, or on a disk that hangs. */
   localPath(...handle: string[]): string;
@@ -52,7 +55,7 @@ export interface PeerStorage extends NodeStorage {
 
 const tmpfsMagic = 0x01021994;
 
-export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): PeerStorage {
+export function openNodeStorage({ dir, engine, kubeletRoot, log }: NodeStorageOptions): PeerStorage {
   // Volumes are world-writable so that any container user can write to them. These two keep the host's users out.
   const pods = privateDirectory(join(dir, 'pods'));
   if (!readdirSync(dir).includes('volumes')) privateDirectory(join(dir, 'volumes'));
@@ -99,6 +102,7 @@ export function openNodeStorage({ dir, engine, log }: NodeStorageOptions): PeerS
 
   return {
     engine,
+    kubeletRoot,
     canMount,
     findMemory,
     ...storagePaths(realpathSync(dir), pods),

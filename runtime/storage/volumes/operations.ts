@@ -10,6 +10,7 @@ import { diskUsage } from '../../host/disk-usage.ts';
 import { ownedIn } from '../../host/ownership.ts';
 import { updateEtcFile } from './etc-file.ts';
 import { usageOf } from './file-tree.ts';
+import { findVolume } from './kubelet-root.ts';
 import { deleteLocalVolume } from './local.ts';
 import { createMountPoint } from './mount-point.ts';
 import type { NodeStorage } from './node-storage.ts';
@@ -51,7 +52,7 @@ async function measure(storage: NodeStorage, pod: string, names: readonly string
   const memory = await storage.findMemory(pod);
   const bytes: Record<string, number> = {}, inodes: Record<string, number> = {};
   for (const name of names) {
-    const onDisk = await usageOf(name === etcVolumeName ? storage.podPath(pod, 'etc') : storage.podPath(pod, 'volumes', name));
+    const onDisk = await usageOf(name === etcVolumeName ? storage.podPath(pod, 'etc') : findVolume(storage, pod, name));
     bytes[name] = onDisk.bytes + (memory === null ? 0 : (await usageOf(join(memory, name))).bytes);
     inodes[name] = onDisk.inodes;
   }

@@ -5,6 +5,7 @@ import { basename, dirname } from 'node:path';
 import { isPodDirectory, podLayout } from '../../host/data-layout.ts';
 import { foreignIn, isDirectory, ownedIn } from '../../host/ownership.ts';
 import { entriesOf, ignoring, withPinned } from './file-tree.ts';
+import { linkedVolumeFolders, removeLinkedFolder } from './kubelet-root.ts';
 import { mountsWithin, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { noteProgress, whileBusy } from './progress.ts';
@@ -16,9 +17,13 @@ export async function tearDownPod(storage: NodeStorage, pod: string): Promise<vo
   const directories = [...memory === null ? [] : [memory], ...owned.reverse()];
   if (directories.length === 0 && !isPodDirectory(pod, storage.podPath())) return;
   // Unmounts inside a volume have to propagate, or its copies elsewhere in the mount table keep it busy.
-  const volumes = storage.podPath(pod, 'volumes');
-  for (const path of await mountsWithin(volumes)) if (dirname(path) !== volumes) await unmountWithin(path);
-  for (const directory of directories) await unmountWithin(directory);
+  const linked = linkedVolumeFolders(storage, pod);
+  for (const volumes of [storage.podPath(pod, 'volumes'), ...linked]) {
+    for (const path of await mountsWithin(volumes)) if (dirname(path) !== volumes) await unmountWithin(path);
+  }
+  for (const directory of [...linked, ...directories]) await unmountWithin(directory);
+  for (const directory of linked) await removeTree(storage, directory);
+  await removeLinkedFolder(storage, pod);
   for (const directory of directories) await removeTree(storage, directory);
   await ignoring(['ENOENT', 'ENOTEMPTY', 'EEXIST'], rmdir(home));
 }

@@ -9,6 +9,8 @@ import { writeAtomically } from './atomic-writer.ts';
 import { requireDisk } from './disks.ts';
 import { exists, resolveExisting } from './file-tree.ts';
 import { checkHostPath } from './host-path.ts';
+import { linkNewPod, shareFolderOfDriver, volumePath } from './kubelet-root.ts';
+import type { StoredKind } from './kubelet-root.ts';
 import { openLocalVolume } from './local.ts';
 import { memoryDirectory } from './memory.ts';
 import { isMounted, mount } from './mounts.ts';
@@ -20,6 +22,7 @@ import { removeTree } from './removal.ts';
 type Source<Kind> = Extract<VolumeSource, { kind: Kind }>;
 
 export async function createPodDirectory(storage: NodeStorage, pod: string): Promise<void> {
+  await linkNewPod(storage, pod);
   await mkdir(storage.podPath(pod, 'volumes'), { recursive: true });
   if (!podUidPattern.test(pod)) await writeFile(join(storage.podPath(pod), podMarker), '');
 }
@@ -34,6 +37,7 @@ export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promis
     case 'nfs': return setUpNfs(storage, call, source);
     case 'host':
       if (source.persistent === true) await requireDisk(storage, await resolveExisting(source.path));
+      await shareFolderOfDriver(storage, source.path);
       return withFsGroup(storage, call, await checkHostPath(source.path, source.type));
     case 'local': return withFsGroup(storage, call, await openLocalVolume(storage, source));
     case 'replicated': throw new Error('a replicated volume is set up through its mount');
@@ -41,13 +45,16 @@ export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promis
   }
 }
 
-const diskPath = (storage: NodeStorage, { pod, name }: SetUpCall): string => storage.podPath(pod, 'volumes', name);
+const diskPath = (storage: NodeStorage, { pod, name }: SetUpCall, kind: StoredKind): Promise<string> =>
+  volumePath(storage, pod, name, kind);
 
-const directoryFor = (storage: NodeStorage, call: SetUpCall, memory: boolean): Promise<string> =>
-  memory ? memoryDirectory(storage, call) : createOpenDirectory(diskPath(storage, call), call.fsGroup);
+async function directoryFor(storage: NodeStorage, call: SetUpCall, { kind, memory }: Source<'empty' | 'files'>): Promise<string> {
+  const path = await diskPath(storage, call, kind);
+  return memory ? memoryDirectory(storage, call, path) : createOpenDirectory(path, call.fsGroup);
+}
 
 async function setUpEmpty(storage: NodeStorage, call: SetUpCall, source: Source<'empty'>): Promise<string> {
-  const path = await directoryFor(storage, call, source.memory);
+  const path = await directoryFor(storage, call, source);
   if (source.shared === true) {
     await requireMounts(storage, 'mount propagation');
     if (!await isMounted(path)) await mount('--bind', path, path);
@@ -57,13 +64,13 @@ async function setUpEmpty(storage: NodeStorage, call: SetUpCall, source: Source<
 }
 
 async function setUpFiles(storage: NodeStorage, call: SetUpCall, source: Source<'files'>): Promise<string> {
-  const path = await directoryFor(storage, call, source.memory);
+  const path = await directoryFor(storage, call, source);
   await writeAtomically(path, source, call.fsGroup?.id);
   return path;
 }
 
 async function setUpImage(storage: NodeStorage, call: SetUpCall, source: Source<'image'>): Promise<string> {
-  const path = diskPath(storage, call), draft = `${path}~`;
+  const path = await diskPath(storage, call, 'image'), draft = `${path}~`;
   if (await exists(path)) return path;
   if (storage.engine?.unpack === undefined) throw new Error('image volumes need a node that uses Docker');
   if (source.pulled !== true) return '';
@@ -76,7 +83,7 @@ async function setUpImage(storage: NodeStorage, call: SetUpCall, source: Source<
 }
 
 async function setUpNfs(storage: NodeStorage, call: SetUpCall, source: Source<'nfs'>): Promise<string> {
-  const path = diskPath(storage, call);
+  const path = await diskPath(storage, call, 'nfs');
   if (await isMounted(path)) return path;
   await requireMounts(storage, 'an nfs volume');
   await mkdir(path, { recursive: true });

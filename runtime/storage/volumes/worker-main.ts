@@ -23,6 +23,7 @@ function ask<Value>(service: Service, ...args: string[]): Promise<Value> {
 
 const storage: NodeStorage = {
   ...storagePaths(setup.dir, setup.pods),
+  kubeletRoot: setup.kubeletRoot,
   engine: setup.engine === 'none' ? undefined : {
     erase: (path) => ask('erase', path),
     ...setup.engine === 'unpacks' && { unpack: (image: string, path: string) => ask<void>('unpack', image, path) },

@@ -1,6 +1,7 @@
 // The messages between the peer and a volume worker.
 
 import type { VolumeCall, VolumeResult } from '../../../cluster/ports/volumes.ts';
+import type { KubeletRoot } from './kubelet-root.ts';
 
 /** What a worker leaves to the peer, which has the engine's client and remembers its probes. */
 export type Service = 'canMount' | 'createMemory' | 'findMemory' | 'warnOnce' | 'erase' | 'unpack';
@@ -19,6 +20,7 @@ export type FromWorker =
 export interface WorkerSetup {
   readonly dir: string;
   readonly pods: string;
+  readonly kubeletRoot?: KubeletRoot | undefined;
   readonly engine: 'none' | 'erases' | 'unpacks';
 }
 

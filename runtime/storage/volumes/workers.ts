@@ -30,8 +30,10 @@ export function createWorkers(storage: NodeStorage): Run {
 }
 
 function startWorker(storage: NodeStorage, retire: () => void): Worker {
-  const { dir, engine } = storage;
-  const setup: WorkerSetup = { dir, pods: storage.podPath(), engine: engine?.unpack ? 'unpacks' : engine ? 'erases' : 'none' };
+  const { dir, engine, kubeletRoot } = storage;
+  const setup: WorkerSetup = {
+    dir, kubeletRoot, pods: storage.podPath(), engine: engine?.unpack ? 'unpacks' : engine ? 'erases' : 'none',
+  };
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, JSON.stringify(setup)], {
     cwd: '/', stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     env: { ...process.env, UV_THREADPOOL_SIZE: String(volumeLimits.workerCallsMax) },
