@@ -4,6 +4,7 @@ import type { AgentFactory } from './agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
 import { createImageAgent } from './images/agent.ts';
 import { createClaimMeter } from './pod/volumes/claim-meter.ts';
+import { createCsiRegistration } from './pod/volumes/csi/registration.ts';
 import { createReclaimer } from './pod/volumes/reclaimer.ts';
 import { createPodNetworkAgent } from './podnetwork/agent.ts';
 import { createReplicatedVolumeAgent } from './replicated/agent.ts';
@@ -19,4 +20,5 @@ export const agentFactories: readonly AgentFactory[] = [
   createImageAgent,
   createVolumeTaskAgent,
   createReplicatedVolumeAgent,
+  createCsiRegistration,
 ];

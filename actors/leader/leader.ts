@@ -47,6 +47,7 @@ import { keyRotationController } from './controllers/key-rotation.ts';
 import { trustController } from './controllers/trust.ts';
 import { daemonSetController } from './controllers/daemonset/controller.ts';
 import { statefulSetController } from './controllers/statefulset/controller.ts';
+import { createAttachmentController } from './controllers/volume/attachments.ts';
 import { volumeClaimController } from './controllers/volume/claims.ts';
 import { defaultClassController } from './controllers/volume/default-class.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
@@ -139,6 +140,7 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
     createAutoscalerController(services),
     createFloatingIpController(),
     createLoadBalancerController(),
+    createAttachmentController(services),
   ];
   const running = [...definitions, ...stateful].map((definition) => {
     const recorder = createRecorder(services, definition.component);

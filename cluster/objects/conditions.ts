@@ -41,3 +41,7 @@ export function disrupted(pod: Pod, reason: string, message: string, nowWallMs: 
 }
 
 export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
+
+/** With this taint an operator confirms that the node is powered off, so its pods have stopped. */
+export const isOutOfService = (node: Node): boolean =>
+  !isReadyNode(node) && (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');

@@ -40,6 +40,8 @@ export interface PersistentVolumeClaim extends KubeObject {
     readonly accessModes?: readonly string[];
     readonly capacity?: ResourceList;
     readonly conditions?: readonly Condition[];
+    readonly allocatedResourceStatuses?: Readonly<Record<string, string>>;
+    readonly currentVolumeAttributesClassName?: string;
   };
 }
 
@@ -57,6 +59,10 @@ export interface PersistentVolume extends KubeObject {
     readonly csi?: {
       readonly driver: string; readonly volumeHandle: string; readonly readOnly?: boolean;
       readonly volumeAttributes?: Readonly<Record<string, string>>;
+      readonly fsType?: string;
+      readonly nodeStageSecretRef?: SecretReference;
+      readonly nodePublishSecretRef?: SecretReference;
+      readonly nodeExpandSecretRef?: SecretReference;
     };
     readonly hostPath?: { readonly path: string; readonly type?: string };
     readonly local?: { readonly path: string };
@@ -68,6 +74,8 @@ export interface PersistentVolume extends KubeObject {
     readonly lastPhaseTransitionTime?: string;
   };
 }
+
+export interface SecretReference { readonly namespace?: string; readonly name?: string }
 
 export interface StorageClass extends KubeObject {
   readonly provisioner: string;

@@ -76,6 +76,8 @@ export interface Node extends KubeObject {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly daemonEndpoints?: { readonly kubeletEndpoint?: { readonly Port?: number } };
     readonly nodeInfo?: Readonly<Record<string, string>>;
+    readonly volumesInUse?: readonly string[];
+    readonly volumesAttached?: readonly { readonly name: string; readonly devicePath: string }[];
   };
 }
 
@@ -100,6 +102,7 @@ export interface Container extends ContainerLifecycle {
   }[];
   readonly env?: readonly EnvVar[];
   readonly volumeMounts?: readonly VolumeMount[];
+  readonly volumeDevices?: readonly { readonly name: string; readonly devicePath: string }[];
   readonly envFrom?: readonly {
     readonly prefix?: string;
     readonly configMapRef?: { readonly name: string; readonly optional?: boolean };

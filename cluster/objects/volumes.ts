@@ -11,6 +11,10 @@ export interface VolumeSources {
   readonly projected: DefaultMode & { readonly sources?: readonly Projection[] };
   readonly hostPath: { readonly path: string; readonly type?: string };
   readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: boolean };
+  readonly csi: {
+    readonly driver: string; readonly fsType?: string; readonly readOnly?: boolean;
+    readonly volumeAttributes?: Readonly<Record<string, string>>; readonly nodePublishSecretRef?: { readonly name: string };
+  };
   readonly ephemeral: { readonly volumeClaimTemplate?: { readonly metadata?: object; readonly spec: object } };
 }
 

@@ -2,6 +2,7 @@
 // To add one, write its contract in a file next to this one and add a line to `HostContracts`.
 
 import type { ContactsPort } from './contacts.ts';
+import type { CsiEvent, CsiPort } from './csi.ts';
 import type { DnsEvent, DnsPort } from './dns.ts';
 import type { FloatingIpPort, FloatingIpReply } from './floating-ip.ts';
 import type { ImageStoreEvent, ImageStorePort } from './image-store.ts';
@@ -22,6 +23,7 @@ export interface HostContract<Port, Event> {
 
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
+  readonly csi: HostContract<CsiPort, CsiEvent>;
   readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly floatingIp: HostContract<FloatingIpPort, FloatingIpReply>;
   readonly imageStore: HostContract<ImageStorePort, ImageStoreEvent>;

@@ -1,5 +1,8 @@
 // The volumes port: the files and mounts on a node that its containers mount.
 
+import type { CsiVolume } from '../objects/csi.ts';
+import type { SecretReference } from '../objects/storage.ts';
+
 /**
  * Every call gets one reply and is safe to repeat. Calls about one pod run in the order in which they were made.
  * What they create outlives the peer; what they keep in memory doesn't outlive a reboot.
@@ -20,6 +23,8 @@ export type VolumeCall =
   | { readonly call: 'measure'; readonly pod: string; readonly names: readonly string[] }
   /** Replies with `bytes`, by handle. A claim that can't be measured is left out. */
   | { readonly call: 'measure-local'; readonly handle: string }
+  /** Unmounts the pod's subPaths, which keep their volumes in use. */
+  | { readonly call: 'release-sub-paths'; readonly pod: string }
   /** Removes all that belongs to the pod. Never touches the data of a `host`, `nfs` or `local` volume. */
   | { readonly call: 'tear-down'; readonly pod: string }
   /** Replies with `pods`: those that have something to tear down, sorted. */
@@ -76,7 +81,29 @@ export type VolumeSource =
   | { readonly kind: 'nfs'; readonly server: string; readonly path: string; readonly options: readonly string[] }
   /** Never reaches the port: the kubelet waits for the volume's mount, and sets that up as a `host` volume. */
   | { readonly kind: 'replicated'; readonly volume: string }
+  | CsiSource
   | LocalSource;
+
+/** Never reaches the port: the kubelet has the driver publish the volume, and sets that up as a `host` volume. */
+export interface CsiSource {
+  readonly kind: 'csi';
+  readonly volume: CsiVolume;
+  /** The name of the PersistentVolume, or of an inline volume. */
+  readonly name: string;
+  readonly isInline: boolean;
+  readonly isBlock: boolean;
+  readonly readOnly: boolean;
+  readonly fsType: string;
+  readonly mountOptions: readonly string[];
+  readonly accessModes: readonly string[];
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly secrets: { readonly [Call in 'stage' | 'publish' | 'expand']?: SecretReference };
+  /** Further attributes, for a driver that asks about the pod. */
+  readonly podInfo: Readonly<Record<string, string>>;
+  /** The ServiceAccount tokens that the driver asks for, as JSON. Empty if there are none. */
+  readonly tokens: string;
+  readonly fsGroup?: number;
+}
 
 /** A directory of the built-in provisioner. */
 export interface LocalSource {

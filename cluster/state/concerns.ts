@@ -4,6 +4,8 @@
 // What always holds: the changes of one pod are in order; `nobody` is the one value for changes that neither
 // a kubelet nor a routing table need look at.
 
+import { csiResources } from '../objects/csi.ts';
+import type { VolumeAttachment } from '../objects/csi.ts';
 import { floatingIps } from '../objects/floating-ip.ts';
 import { networkPolicies } from '../objects/network-policy.ts';
 import { resources, serviceNameLabel } from '../objects/objects.ts';
@@ -34,6 +36,10 @@ export interface Concerns {
   readonly networkPolicies?: boolean;
   /** The record of a floating address changed. */
   readonly floatingIps?: boolean;
+  /** The nodes whose CSINode or VolumeAttachments changed. */
+  readonly csiNodes?: ReadonlySet<string>;
+  /** A CSIDriver changed. */
+  readonly csiDrivers?: boolean;
 }
 
 export const nobody: Concerns = {
@@ -44,6 +50,7 @@ const concerning: ReadonlySet<string> = new Set([
   resources.pods, resources.nodes, resources.configMaps, resources.secrets, resources.services,
   resources.endpointSlices, resources.serviceAccounts, tokenKeysResource, storage.claims, storage.volumes,
   networkPolicies, resources.namespaces, storedImages, volumeRecords, volumeTasks, storage.classes, floatingIps,
+  csiResources.attachments, csiResources.nodes, csiResources.drivers,
 ]);
 
 export function concernsOf(changes: readonly Change[]): Concerns {
@@ -51,7 +58,8 @@ export function concernsOf(changes: readonly Change[]): Concerns {
   const pods = new Map<string, Change[]>(), nodes = new Map<string, boolean>();
   const references = new Set<string>(), services = new Set<ObjectKey>();
   const volumes: string[] = [];
-  let tokenKeys = false;
+  const csiNodes = new Set<string>();
+  let tokenKeys = false, csiDrivers = false;
   let policies = false, floating = false;
   for (const change of changes) {
     const { resource, namespace, name } = splitKey(change.key);
@@ -65,6 +73,9 @@ export function concernsOf(changes: readonly Change[]): Concerns {
         break;
       case resources.nodes: nodes.set(name, change.type === 'DELETED'); break;
       case storage.volumes: case volumeRecords: volumes.push(name); break;
+      case csiResources.attachments: csiNodes.add((change.object as VolumeAttachment).spec.nodeName); break;
+      case csiResources.nodes: csiNodes.add(name); break;
+      case csiResources.drivers: csiDrivers = true; break;
       case tokenKeysResource: tokenKeys = true; break;
       case resources.serviceAccounts: case storage.claims:
       case resources.configMaps: case resources.secrets: references.add(namespace); break;
@@ -80,7 +91,7 @@ export function concernsOf(changes: readonly Change[]): Concerns {
       default:
     }
   }
-  return { pods, nodes, references, services, volumes, tokenKeys, networkPolicies: policies, floatingIps: floating };
+  return { pods, nodes, references, services, volumes, tokenKeys, networkPolicies: policies, floatingIps: floating, csiNodes, csiDrivers };
 }
 
 /** One that was deleted and made again within a snapshot may have been on another. */

@@ -3,11 +3,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSettings } from '../peer/settings.ts';
-import type { ContainersEvent, RuntimeCall } from '../../cluster/ports.ts';
+import type { ContainersEvent, RuntimeCall, SandboxFact } from '../../cluster/ports.ts';
 import { openContainers } from '../engines/containers.ts';
 import { createNetworkIdentity } from '../replication/libp2p.ts';
 import { removeTable, tableName } from '../network/nftables.ts';
 import { releaseHostTraffic } from '../network/podnetwork/cleanup.ts';
+import { findCsiLeftovers } from '../storage/csi/removal.ts';
 import { stopReplicatedVolumes } from '../storage/replicated.ts';
 import { removePodVolumes } from '../storage/volumes.ts';
 import { runtimeInUse } from '../engines/choice.ts';
@@ -38,14 +39,18 @@ export async function removePods(dir: string, log: (line: string) => void): Prom
       waiting.set(op, done);
       containers.call(op, what);
     });
+  async function remove(sandboxes: readonly SandboxFact[]): Promise<boolean> {
+    const removed = await Promise.all(sandboxes.map(({ id }) => call(id, { call: 'remove-sandbox', id })));
+    for (const event of removed) if (event.type === 'runtime-failed') log(`not removed: ${event.failure.message}`);
+    return removed.every(({ type }) => type === 'runtime-done');
+  }
   const found = await call('list', { call: 'list' });
   let isClean = false;
   if (found.type === 'runtime-done') {
     const sandboxes = found.list?.sandboxes ?? [];
-    const removed = await Promise.all(sandboxes.map(({ id }) => call(id, { call: 'remove-sandbox', id })));
-    isClean = removed.every(({ type }) => type === 'runtime-done');
-    for (const event of removed) if (event.type === 'runtime-failed') log(`not removed: ${
-      event.failure.message}`);
+    const csi = findCsiLeftovers(dir, log);
+    isClean = await remove(sandboxes.filter(({ pod }) => csi.pods.has(pod.uid))) && await csi.unmount();
+    isClean = await remove(sandboxes.filter(({ pod }) => !csi.pods.has(pod.uid))) && isClean;
   } else if (found.type === 'runtime-failed') {
     log(`its containers can't be listed: ${found.failure.message}`);
   }

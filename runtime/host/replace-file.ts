@@ -1,7 +1,7 @@
 // Writes a file so that readers, and the next start after a power cut, see either the old or the new contents.
 
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 export interface ReplaceOptions {
@@ -29,6 +29,20 @@ export function replaceFile(path: string, data: string | Uint8Array, { mode = 0o
   } finally {
     closeSync(directory);
   }
+}
+
+/** Like `replaceFile`, but a stalled disk doesn't hold the event loop. Calls for one path must not overlap. */
+export async function replaceFileDurably(path: string, data: string): Promise<void> {
+  const draft = draftOf(path);
+  try {
+    await writeFile(draft, data, { mode: 0o600, flush: true });
+    await rename(draft, path);
+  } catch (error) {
+    await rm(draft, { force: true });
+    throw error;
+  }
+  const directory = await open(dirname(path), 'r');
+  await directory.sync().finally(() => directory.close());
 }
 
 /**

@@ -64,7 +64,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       return { ok: false, message: `the volume's data is missing: there is no directory ${path}` };
     }
     if (source.kind === 'nfs') return ensure(`/nfs/${source.server}${source.path}`);
-    if (source.kind === 'replicated') return { ok: false, message: 'a replicated volume is set up through its mount' };
+    if (source.kind === 'replicated' || source.kind === 'csi') return { ok: false, message: `a ${source.kind} volume is set up through its mount` };
     // A simulated host has whatever path a pod expects.
     if (source.kind === 'host') return ensure(`/host${source.path}`, /^(Directory|$)/.test(source.type) ? null : '');
     if (source.kind === 'image') {
@@ -108,7 +108,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
         const path = `/volumes/${call.handle}`;
         return { ok: true, bytes: files.has(path) ? { [call.handle]: bytesIn(path) } : {} };
       }
-      case 'mount-point': return { ok: true };
+      case 'mount-point': case 'release-sub-paths': return { ok: true };
       case 'tear-down':
         pods.delete(call.pod);
         return remove(`/pods/${call.pod}`, `/memory/${call.pod}`);

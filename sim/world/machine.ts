@@ -33,6 +33,7 @@ import type { SimDisk } from '../ports/disk.ts';
 import { createSimDns } from '../ports/dns.ts';
 import type { SimDns } from '../ports/dns.ts';
 import type { SimNetwork } from '../ports/network.ts';
+import type { SimCsi } from '../ports/csi.ts';
 import type { SimLan } from '../ports/floating-ip.ts';
 import type { SimPaths } from '../ports/paths.ts';
 import type { SimTrace } from '../ports/trace.ts';
@@ -151,6 +152,7 @@ export interface MachineWorld {
   readonly network: SimNetwork;
   readonly paths?: SimPaths;
   readonly lan?: SimLan;
+  readonly csi?: SimCsi | undefined;
   readonly replication: SimReplication;
   readonly trace: SimTrace;
   readonly checker: () => Checker;
@@ -278,6 +280,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const ports: Ports = {
     ...paths && { paths },
     ...world.lan && { floatingIp: world.lan.open({ name, id }, deliver) },
+    ...world.csi && { csi: world.csi.open(name, (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work), deliver) },
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),

@@ -22,6 +22,7 @@ import { createHeap } from '../ports/heap.ts';
 import type { SimHeap } from '../ports/heap.ts';
 import { createLinkLayer } from './links.ts';
 import { doorOf, refused } from './losing.ts';
+import type { SimCsi } from '../ports/csi.ts';
 import { createSimLan } from '../ports/floating-ip.ts';
 import type { SimLan } from '../ports/floating-ip.ts';
 import { createSimPaths } from '../ports/paths.ts';
@@ -98,6 +99,8 @@ export interface WorldOptions {
   readonly witness?: Witness;
   /** One for each peer of the plan. */
   readonly nodes?: readonly NodeSetup[];
+  /** Without it, the nodes have no CSI port. */
+  readonly csi?: SimCsi;
   /** Replaces the checker that runs the oracles. */
   readonly createChecker?: typeof createChecker;
 }
@@ -134,7 +137,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const levels = createLevelCheck(report, heap.nowMs);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, passes: network.passes, state: () => checker.history.state });
   const inner: MachineWorld = {
-    report, levels, paths, lan, replication, observer: () => observer, servers: new Map(),
+    report, levels, paths, lan, csi: options.csi, replication, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.map(founderOf)

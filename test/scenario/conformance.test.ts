@@ -243,9 +243,9 @@ const expectFailedMount = (text) =>
 test('[sig-storage] CSIInlineVolumes should support CSIVolumeSource in Pod API', () => {
   const volume = { name: 'v', csi: { driver: 'example.com' } };
   const { warning } = call('POST', 'pods', { metadata: { name: 'p' }, spec: podSpec({ volumeMounts }, { volumes: [volume] }) });
-  assert.match(warning, 'does not run CSI drivers');
+  assert.is(warning, '');
   assert.equal(ok('PATCH', 'pods/p', { metadata: { annotations: { a: 'b' } } }).spec.volumes[0], volume);
-  expectFailedMount('does not run CSI drivers');
+  expectFailedMount('not supported by driver example.com (no CSIDriver object)');
   ok('DELETE', 'pods/p');
   expectReady(0);
 });

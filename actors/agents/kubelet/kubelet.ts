@@ -56,6 +56,7 @@ export interface Kubelet {
   /** What was applied, in order; after a snapshot, what leads from the old state to it. */
   changes(concerns: Concerns): void;
   fact(event: ContainersEvent): void;
+  readonly on: { csi(): void };
   /** Whether pods can run here, for this peer's beat. */
   ready(): { readonly ready: boolean; readonly reason: string };
   /** What is not asked for by the pods that hold a share of this node. */
@@ -282,6 +283,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
       machine.send({ type: 'runtime-up' });
     },
     changes: changed,
+    on: { csi: volumes.driversChanged },
     fact,
     beginShutdown() {
       shuttingDown = true;

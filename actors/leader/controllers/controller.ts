@@ -91,6 +91,8 @@ export interface ControllerDefinition {
    * object that has none: without it, a walk over 100,000 of them would have no place to rest.
    */
   readonly allKeys: (state: State) => Iterable<string>;
+  /** Whether there is nothing to go through at the start, so that the controller need not take a turn. */
+  readonly startsIdle?: (state: State) => boolean;
   readonly reconcile: (state: State, key: string, context: ReconcileContext) => Reconciliation;
 }
 
@@ -190,7 +192,7 @@ const machine = setup({
 }).createMachine({
   id: 'controller',
   context: ({ input }) => ({
-    ...input, queue: createQueue(), walk: input.worker.allKeys(), pending: {}, inFlight: 0, refusals: {},
+    ...input, queue: createQueue(), walk: input.worker.firstWalk(), pending: {}, inFlight: 0, refusals: {},
     fenced: false,
   }),
   initial: 'deciding',
@@ -242,7 +244,7 @@ const machine = setup({
 });
 
 interface Worker {
-  allKeys(): Iterator<string>;
+  firstWalk(): Iterator<string> | null;
   /** There are keys left to go through, and room for them. */
   walks(context: ControllerContext): boolean;
   work(context: ControllerContext): void;
@@ -376,7 +378,8 @@ function createWorker(
     recorder.event(object, type, reason, message, term);
 
   return {
-    allKeys, walks, work, settle, answered,
+    firstWalk: () => definition.startsIdle?.(services.state()) === true ? null : allKeys(),
+    walks, work, settle, answered,
     stop() {
       for (const { id } of thinkings.values()) callouts?.close(id);
       thinkings.clear();

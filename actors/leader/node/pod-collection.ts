@@ -2,7 +2,7 @@
 // that are to be deleted and were never placed, and ended ones beyond a bound, the oldest first.
 // Source: Kubernetes, "Pod Lifecycle: Garbage collection of Pods", and pkg/controller/podgc.
 
-import { disrupted } from '../../../cluster/objects/conditions.ts';
+import { disrupted, isOutOfService } from '../../../cluster/objects/conditions.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { parseTime, rfc3339 } from '../../../cluster/objects/time.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -15,7 +15,6 @@ import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/pod-state.ts';
-import { readyStatus } from './lifecycle.ts';
 import { fenceLeaseKey } from '../../../cluster/objects/fencing.ts';
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { deletionSteps } from '../controllers/bulk-deletion.ts';
@@ -34,10 +33,6 @@ export const podCollectionController: ControllerDefinition = {
 };
 
 const isPlaced = (pod: Pod): boolean => (pod.spec.nodeName ?? '') !== '';
-
-/** With this taint an operator confirms that the node is powered off, so its pods have stopped. */
-const isOutOfService = (node: Node): boolean =>
-  readyStatus(node) !== 'True' && (node.spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
 
 function concerned(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);

@@ -6,6 +6,7 @@
 import { tolerates } from '../node/eviction.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { Node, Taint } from '../../../cluster/objects/types.ts';
+import { csiVolumeFilter } from './csi-volumes.ts';
 import { nodeAffinityFilter } from './node-affinity.ts';
 import { nodeRuntimeFilter } from './node-runtime.ts';
 import { content } from './plugin.ts';
@@ -117,6 +118,7 @@ export const filters: readonly StandaloneFilter[] = [
   nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,
   nodePorts, nodeResourcesFit,
   volumeRestrictionsFilter,
+  csiVolumeFilter,
   volumeBindingFilter,
   replicatedVolumeFilter,
   topologySpreadFilter,

@@ -2,6 +2,7 @@
 // pods that fitted nowhere get another chance where the change may help them.
 // What always holds: what the scheduler itself writes on a waiting pod (why it waits) wakes nobody.
 
+import { csiResources } from '../../../cluster/objects/csi.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
@@ -24,7 +25,7 @@ import { isResized } from '../../../cluster/objects/requests.ts';
 
 const watched = [
   resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, storageNodes, volumeRecords,
-  resources.pods,
+  ...Object.values(csiResources), resources.pods,
 ];
 
 /** Most changes are of other kinds: they need not wake the scheduler. */

@@ -13,10 +13,11 @@ import {
   selectedNodeAnnotation, storage, topologyOf, volumeFits, volumeKey, volumeSize,
 } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/storage.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { content, isNodeRelabelled } from './plugin.ts';
 import type { Filter } from './plugin.ts';
+import { capacityCheck } from './storage-capacity.ts';
 import { claimKeysOf } from './storage-view.ts';
 import type { StorageView } from './storage-view.ts';
 import type { ClusterView, NodeView } from './view.ts';
@@ -40,7 +41,11 @@ export const volumeBindingFilter: Filter = {
       if (bound.some((volume) => volume !== undefined && !isReachable(volume, node))) {
         reasons.push("node(s) didn't match PersistentVolume's node affinity");
       }
-      if (assignVolumes(unbound, node) === null) reasons.push("node(s) didn't find available persistent volumes to bind");
+      const taken = assignVolumes(unbound, node);
+      if (taken === null) reasons.push("node(s) didn't find available persistent volumes to bind");
+      else if (unbound.some(({ claim, hasRoom }) => !hasRoom(node.node) && ![...taken.values()].includes(claim))) {
+        reasons.push('node(s) did not have enough free storage');
+      }
       return reasons;
     };
   },
@@ -115,6 +120,8 @@ interface UnboundClaim {
   readonly volumes: readonly PersistentVolume[];
   /** Undefined if no volume can be provisioned for it. */
   readonly provisionBy: StorageClass | undefined;
+  /** Whether the provisioner has the capacity for it. */
+  hasRoom(node: Node): boolean;
 }
 
 /** Smallest first, so that a small claim doesn't take the only volume that fits a large one. */
@@ -124,11 +131,12 @@ function unboundClaimsOf(pod: Pod, view: StorageView): readonly UnboundClaim[] {
   return claims.map((claim) => {
     const volumes = [...view.unbound.values()].filter((volume) => volumeFits(volume, claim)).sort(bySize);
     const reserved = volumes.find((volume) => isReservedFor(volume, claim));
-    if (reserved !== undefined) return { claim, volumes: [reserved], provisionBy: undefined };
+    if (reserved !== undefined) return { claim, volumes: [reserved], provisionBy: undefined, hasRoom: () => true };
     const storageClass = classOf(claim, view);
     const provisionBy = storageClass?.provisioner === noProvisioner ? undefined : storageClass;
     const isProvisioning = provisionBy !== undefined && selectedNodeOf(claim) !== undefined;
-    return { claim, volumes: isProvisioning ? [] : volumes, provisionBy };
+    const hasRoom = provisionBy === undefined ? () => true : capacityCheck(claim, provisionBy, view);
+    return { claim, volumes: isProvisioning ? [] : volumes, provisionBy, hasRoom };
   });
 }
 

@@ -6,7 +6,8 @@
 // what is left is what the role `system:node` says, whether somebody is bound to it or not.
 
 import { objectKey, resourceName } from '../../ids.ts';
-import { get, list } from '../../state/query.ts';
+import { nodeSecretsOf, persistentVolumesOf } from '../../state/csi.ts';
+import { get, list, podsOnNode } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { resources } from '../../objects/objects.ts';
 import type { UserInfo } from '../../protocol/request.ts';
@@ -46,7 +47,7 @@ function ofResource(asked: ResourceAttributes, node: string, state: State): Deci
   const { namespace, name } = asked;
   switch (asked.group === '' ? asked.resource : `${asked.resource}.${asked.group}`) {
     case 'secrets': return readable(asked)
-      ?? related(podsOf(state, node, namespace).some((pod) => refersTo(pod, 'secret', name)));
+      ?? related(podsOf(state, node, namespace).some((pod) => refersTo(pod, 'secret', name)) || mountsWithSecret(state, node, namespace, name));
     case 'configmaps': return readable(asked)
       ?? related(podsOf(state, node, namespace).some((pod) => refersTo(pod, 'configMap', name)));
     case 'persistentvolumeclaims':
@@ -83,6 +84,11 @@ function usesVolume(state: State, node: string, name: string): boolean {
   const claim = textAt(volume, 'spec.claimRef.name'), namespace = textAt(volume, 'spec.claimRef.namespace');
   return claim !== '' && podsOf(state, node, namespace).some((pod) => claimsOf(pod).includes(claim));
 }
+
+/** Whether a CSI volume of one of the node's pods needs the Secret, which may be in any namespace. */
+const mountsWithSecret = (state: State, node: string, namespace: string, name: string): boolean =>
+  podsOnNode(state, node).filter((pod) => !isMirror(pod)).flatMap((pod) => persistentVolumesOf(state, pod)).flatMap(nodeSecretsOf)
+    .some((secret) => secret.namespace === namespace && secret.name === name);
 
 // ── verbs ────────────────────────────────────────────────────────────────────────────────────────────────
 

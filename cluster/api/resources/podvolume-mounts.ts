@@ -1,6 +1,6 @@
 // Validates the volume mounts of a pod's containers.
 
-import type { PodSpec } from '../../objects/types.ts';
+import type { Container, PodSpec } from '../../objects/types.ts';
 import { descendingPathErrors } from '../../objects/volumes.ts';
 import type { VolumeMount } from '../../objects/volumes.ts';
 import { forbidden, invalid, invalidEach, oneOf, required } from './validate.ts';
@@ -10,7 +10,9 @@ export function validateVolumeMounts(
   errors: Errors, spec: Loose<PodSpec>, list: 'containers' | 'initContainers' | 'ephemeralContainers', path: string,
 ): void {
   const volumes = new Set(spec.volumes?.map(({ name }) => name));
-  for (const [i, { volumeMounts = [], securityContext }] of (spec[list] ?? []).entries()) {
+  for (const [i, container] of (spec[list] ?? []).entries()) {
+    const { volumeMounts = [], securityContext } = container;
+    validateDevices(errors, spec, container, `${path}.${list}[${i}].volumeDevices`);
     const mountPaths = new Set<string>();
     for (const [j, mount] of volumeMounts.entries()) {
       const at = `${path}.${list}[${i}].volumeMounts[${j}]`;
@@ -25,6 +27,25 @@ export function validateVolumeMounts(
       validateSubPath(errors, mount, at, list === 'ephemeralContainers');
       validateOptions(errors, mount, at, securityContext?.privileged === true);
     }
+  }
+}
+
+function validateDevices(errors: Errors, spec: Loose<PodSpec>, { volumeDevices = [], volumeMounts = [] }: Loose<Container>, path: string): void {
+  for (const [i, { name = '', devicePath = '' }] of volumeDevices.entries()) {
+    const at = `${path}[${i}]`, earlier = volumeDevices.slice(0, i), volume = spec.volumes?.find((each) => each.name === name);
+    if (name === '') required(errors, `${at}.name`);
+    else if (earlier.some((each) => each.name === name)) invalid(errors, `${at}.name`, name, 'must be unique');
+    else if (volume === undefined) {
+      errors.push({ reason: 'FieldValueNotFound', field: `${at}.name`, message: `Not found: ${JSON.stringify(name)}` });
+    } else if (volume.persistentVolumeClaim === undefined && volume.ephemeral === undefined) {
+      invalid(errors, `${at}.name`, name, 'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode');
+    } else if (volumeMounts.some((each) => each.name === name)) invalid(errors, `${at}.name`, name, 'must not already exist in volumeMounts');
+
+    const wrongPath = (detail: string): void => invalid(errors, `${at}.devicePath`, devicePath, detail);
+    if (devicePath === '') required(errors, `${at}.devicePath`);
+    else if (earlier.some((each) => each.devicePath === devicePath)) wrongPath('must be unique');
+    else if (devicePath.split('/').includes('..')) wrongPath("can not contain backsteps ('..')");
+    else if (volumeMounts.some(({ mountPath }) => mountPath === devicePath)) wrongPath('must not already exist as a path in volumeMounts');
   }
 }
 

@@ -1,5 +1,4 @@
-// storage.k8s.io/v1: classes of volumes, drivers, and what is attached where. Shoal acts on StorageClasses only;
-// the others are kept for drivers and provisioners.
+// storage.k8s.io/v1: classes of volumes, drivers, and what is attached where.
 // Source: Kubernetes, pkg/apis/storage/validation, SetDefaults_*, and pkg/printers/internalversion.
 
 import type { Resource } from '../model/resource.ts';

@@ -26,7 +26,6 @@ const only = (path: string, ...harmful: readonly unknown[]): Refused => ({ path,
 export const refusedInContainer: readonly Refused[] = [
   no('lifecycle.stopSignal'),
   only('volumeMounts[].recursiveReadOnly', 'Enabled'),
-  no('volumeDevices'),
   no('restartPolicyRules'),
   no('resources.claims'),
   only('ports[].protocol', 'SCTP'),
@@ -61,8 +60,6 @@ export const refusedInLeaseSpec: readonly Refused[] = [
 /** Kinds that are stored and served, and on which nothing acts yet: whoever makes one is told. */
 const idle: ReadonlySet<string> = new Set([
   ...['DeviceClass', 'ResourceClaim', 'ResourceClaimTemplate', 'ResourceSlice'].map((kind) => `resource.k8s.io/${kind}`),
-  ...['CSIDriver', 'CSINode', 'CSIStorageCapacity', 'VolumeAttachment', 'VolumeAttributesClass']
-    .map((kind) => `storage.k8s.io/${kind}`),
   'networking.k8s.io/IPAddress', 'networking.k8s.io/ServiceCIDR',
 ]);
 

@@ -101,9 +101,6 @@ function* repeatedEntries(spec: unknown): Warnings {
 
 function* volumeProblems(spec: unknown): Warnings {
   for (const [path, volume] of find(spec, 'volumes[]')) {
-    if (at(volume, 'csi') !== undefined) {
-      yield `${path}.csi: Shoal does not run CSI drivers, so a pod that mounts this volume will not start`;
-    }
     for (const { value } of repeated(find(volume, ...volumeItems), 'path')) yield `${path}: overlapping paths: ${value}`;
     for (const [where, source] of find(volume, 'projected.sources[]')) {
       if (Object.keys(fieldsOf(source)).length === 0) yield `${path}.${where}: has no sources provided`;

@@ -13,6 +13,7 @@ import { usageOf } from './file-tree.ts';
 import { findVolume } from './kubelet-root.ts';
 import { deleteLocalVolume } from './local.ts';
 import { createMountPoint } from './mount-point.ts';
+import { unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { whileBusy } from './progress.ts';
 import { hasPodFiles, tearDownPod } from './removal.ts';
@@ -34,6 +35,9 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
     case 'list': return { pods: listPods(storage) };
     case 'mount-point':
       await createMountPoint(call);
+      return {};
+    case 'release-sub-paths':
+      await unmountWithin(storage.podPath(call.pod, 'subpaths'));
       return {};
     case 'tear-down':
       await tearDownPod(storage, call.pod);

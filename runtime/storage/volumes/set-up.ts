@@ -40,7 +40,7 @@ export async function setUpVolume(storage: NodeStorage, call: SetUpCall): Promis
       await shareFolderOfDriver(storage, source.path);
       return withFsGroup(storage, call, await checkHostPath(source.path, source.type));
     case 'local': return withFsGroup(storage, call, await openLocalVolume(storage, source));
-    case 'replicated': throw new Error('a replicated volume is set up through its mount');
+    case 'replicated': case 'csi': throw new Error(`a ${source.kind} volume is set up through its mount`);
     default: return unreachable(source);
   }
 }

@@ -3,6 +3,7 @@
 // or another owner still holds, stays. Judged from the committed history, and from the Events in which a
 // controller says what it has done.
 
+import { csiResources } from '../../../cluster/objects/csi.ts';
 import { floatingIps } from '../../../cluster/objects/floating-ip.ts';
 import { endOf } from '../../../cluster/objects/job.ts';
 import type { Job } from '../../../cluster/objects/job.ts';
@@ -74,6 +75,7 @@ export function createOwnershipOracle(
       return status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete' ? 'it is reclaimed' : null;
     }
     if (resource === volumeRecords) return (before as VolumeRecord).copies.length === 0 ? 'its copies are deleted' : null;
+    if (resource === csiResources.attachments) return 'the simulated driver judges this';
     if (resource === storageNodes) return 'its node reports again if it is there';
     if (resource === resources.leases) {
       const podName = before.metadata.annotations?.[fencedPodAnnotation];

@@ -4,6 +4,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { descendingPathErrors, mountTarget } from '../../../../cluster/objects/volumes.ts';
 import type { VolumeMount } from '../../../../cluster/objects/volumes.ts';
 import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts';
+import type { ContainerDevice } from '../../../../cluster/ports/containers.ts';
 import type { MountPointCall, SubPathCall, VolumeCall } from '../../../../cluster/ports/volumes.ts';
 import { expand } from '../env.ts';
 import type { VolumeStatus } from './pod-volumes.ts';
@@ -15,6 +16,8 @@ export interface MountPlan {
   readonly mounts: readonly ContainerMount[];
   /** Mounts whose source comes from the reply to `call`. */
   readonly subPaths: readonly SubPathMount[];
+  /** Raw block volumes. */
+  readonly devices: readonly ContainerDevice[];
   /** The targets at which volumes of files are mounted. */
   readonly fileTargets: readonly string[];
 }
@@ -35,16 +38,16 @@ export function planMountPoints(
 interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
 
 export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus): MountPlan | Unavailable {
-  const declared = containersOf(pod).find(({ name }) => name === spec.name)?.volumeMounts ?? [];
+  const { volumeMounts: declared = [], volumeDevices = [] } = containersOf(pod).find(({ name }) => name === spec.name) ?? {};
+  const missing = (name: string): Unavailable =>
+    ({ error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"` });
   const mounts: ContainerMount[] = [];
   const subPaths: SubPathMount[] = [];
   const fileTargets: string[] = [];
   for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status)].entries()) {
     const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
     const volume = status.prepared.get(name);
-    if (volume === undefined) {
-      return { error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"` };
-    }
+    if (volume === undefined) return missing(name);
     const mount: ContainerMount = {
       source: volume.path, target: mountTarget(mountPath), readOnly: readOnly || volume.readOnly,
       ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
@@ -61,7 +64,13 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
       subPaths.push({ volume: name, mount, call: { call: 'sub-path', ...id, volumePath: volume.path, subPath } });
     }
   }
-  return { mounts, subPaths, fileTargets };
+  const devices: ContainerDevice[] = [];
+  for (const { name, devicePath } of volumeDevices) {
+    const volume = status.prepared.get(name);
+    if (volume === undefined) return missing(name);
+    devices.push({ source: volume.path, target: mountTarget(devicePath), permissions: volume.readOnly ? 'r' : 'rwm' });
+  }
+  return { mounts, subPaths, devices, fileTargets };
 }
 
 /** Relabelling a host path or an NFS share would lock out the programs that own it. */

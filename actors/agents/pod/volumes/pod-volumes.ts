@@ -8,6 +8,9 @@ import { startRoot } from '../../../root.ts';
 import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { nodeDns } from '../../dns/node-dns.ts';
 import { callEach, callVolumes, writesEtcFiles } from './calls.ts';
+import type { CsiVolumes } from './csi/node-volumes.ts';
+import { createCsiVolumes } from './csi/node-volumes.ts';
+import { createPodCsiMounts } from './csi/pod-mounts.ts';
 import { createFileBudget } from './file-budget.ts';
 import { setUpImageVolume } from './image-volume.ts';
 import { setUpLocalVolume } from './local-data.ts';
@@ -48,11 +51,12 @@ export interface VolumeStatus {
 export type PullImage = (image: string, done: (result: RuntimeResult) => void, pod: Pod) => void;
 
 const isPersistent = ({ call }: Wanted): boolean =>
-  call.call === 'set-up' && (['local', 'replicated'].includes(call.source.kind) || (call.source.kind === 'host' && call.source.persistent === true));
+  call.call === 'set-up' && (['local', 'replicated', 'csi'].includes(call.source.kind) || (call.source.kind === 'host' && call.source.persistent === true));
 
 export function createPodVolumes(
   services: PeerServices, recorder: Recorder, initial: Pod,
   pull: PullImage = (image, done) => services.runtime({ call: 'pull', image }, done),
+  csiVolumes: CsiVolumes = createCsiVolumes(services, recorder),
 ): PodVolumes {
   const prepared = new Map<string, Prepared>();
   const errors = new Map<string, string>();
@@ -61,6 +65,7 @@ export function createPodVolumes(
   const warned = new Set<string>();
   const tokens = createTokenSource(services, warnOnce);
   const replicated = createReplicatedMounts(services);
+  const csi = createPodCsiMounts(services, csiVolumes, () => changed());
   const awaitingSync: ((status: VolumeStatus) => void)[] = [];
   let pod = initial;
   let podIP = pod.status?.podIP;
@@ -85,6 +90,7 @@ export function createPodVolumes(
   function send(_: PeerServices, call: VolumeCall, done: (reply: VolumeReply) => void): void {
     if (call.call === 'set-up' && call.source.kind === 'local') return setUpLocalVolume(services, call, call.source, done);
     if (call.call === 'set-up' && call.source.kind === 'replicated') return replicated.setUp(call, call.source.volume, done);
+    if (call.call === 'set-up' && call.source.kind === 'csi') return csi.setUp(pod, call, call.source, done);
     if (call.call !== 'set-up' || call.source.kind !== 'image') return callVolumes(services, call, done);
     setUpImageVolume(services, {
       call, source: call.source, pull: (image, pulled) => pull(image, pulled, pod), isWanted: () => !stopped,
@@ -177,6 +183,7 @@ export function createPodVolumes(
       actor.stop();
       prepared.clear();
       for (const done of awaitingSync.splice(0)) done({ prepared, errors });
+      csi.stop();
       replicated.stop(synced);
     },
   };

@@ -9,6 +9,7 @@ import type { PeerServices, RuntimeResult } from '../../../services.ts';
 import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
 import { planMountPoints, planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
+import { createCsiVolumes } from './csi/node-volumes.ts';
 import { filesInMemoryBytes, measureFootprint } from './footprint.ts';
 import type { Footprint } from './footprint.ts';
 import { createPodVolumes } from './pod-volumes.ts';
@@ -22,7 +23,7 @@ export interface VolumeManager {
   setUp(pod: Pod, ready: () => void, failed?: (message: string) => void): void;
   /** Adds the container's mounts to its spec and creates it in the runtime. */
   createContainer(pod: Pod, podIP: string, spec: ContainerSpec, done: (result: RuntimeResult) => void): void;
-  /** Call once none of the pod's containers will run again. If it fails, `sweep` retries. */
+  /** Call once none of the pod's containers will run again. It waits for CSI drivers. If the rest fails, `sweep` retries. */
   tearDown(uid: string, done: () => void): void;
   /** Removes leftovers, except those of pods that are set up or that `keep` names. */
   sweep(keep: (uid: string) => boolean): void;
@@ -33,6 +34,8 @@ export interface VolumeManager {
   /** The size of the pod's Secrets, tokens and other generated files in memory. */
   memoryBytes(uid: string): number;
   changes(concerns: Concerns): void;
+  /** A CSI driver registered or went away. */
+  driversChanged(): void;
   stop(): void;
 }
 
@@ -42,6 +45,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   const leftovers = new Set<string>();
   /** Pods that have ended but may still have leftovers. Those go even though the pod's object stays. */
   const ended = new Set<string>();
+  const csi = createCsiVolumes(services, recorder);
   let listed = !hasVolumesPort(services), knowsLeftovers = listed;
 
   /** Without the port, a pod runs without its automatic token rather than not at all. */
@@ -49,7 +53,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     mountedVolumes(pod).some((volume) => hasVolumesPort(services) || !isApiAccessVolume(volume));
 
   function volumesOf(pod: Pod): PodVolumes {
-    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod, pull);
+    const volumes = active.get(pod.metadata.uid) ?? createPodVolumes(services, recorder, pod, pull, csi);
     active.set(pod.metadata.uid, volumes);
     return volumes;
   }
@@ -59,10 +63,11 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     const isLeftover = leftovers.delete(uid);
     if (knowsLeftovers) ended.delete(uid);
     else ended.add(uid);
-    if (volumes === undefined && !isLeftover) return done();
+    if (volumes === undefined && !isLeftover) return csi.release(uid, done);
     active.delete(uid);
-    if (volumes === undefined) remove(uid, volumes, done);
-    else volumes.stop(() => remove(uid, volumes, done));
+    const release = (): void => csi.release(uid, () => remove(uid, volumes, done));
+    if (volumes === undefined) release();
+    else volumes.stop(release);
   }
 
   function remove(uid: string, volumes: PodVolumes | undefined, done: () => void): void {
@@ -81,6 +86,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     for (const uid of [...leftovers].sort()) {
       if (!active.has(uid) && (ended.has(uid) || !keep(uid))) tearDown(uid, () => {});
     }
+    csi.sweep((uid) => active.has(uid) || keep(uid));
     if (listed) return;
     listed = true;
     callVolumes(services, { call: 'list' }, (reply) => {
@@ -96,6 +102,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
   return {
     tearDown,
     sweep,
+    driversChanged: csi.driversChanged,
     setUp(pod, ready, failed) {
       if (needsVolumes(pod)) return volumesOf(pod).whenReady(ready, failed);
       // An adopted pod's resolv.conf has to stay current too.
@@ -124,7 +131,10 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     },
     footprint: (uid, isThorough, done) => measureFootprint(services, uid, active.get(uid)?.prepared() ?? [], isThorough, done),
     memoryBytes: (uid) => filesInMemoryBytes(active.get(uid)?.prepared() ?? []),
-    changes({ pods, references, tokenKeys, volumes: changed = [] }) {
+    changes(concerns) {
+      const { pods, references, tokenKeys, csiDrivers, volumes: changed = [] } = concerns;
+      csi.changes(concerns);
+      if (csiDrivers) for (const volumes of active.values()) if (volumes.pod().spec.volumes?.some((each) => each.csi)) volumes.changed();
       if (changed.length > 0) for (const volumes of active.values()) volumes.recordChanged();
       for (const { object } of pods.get(services.self.name) ?? []) {
         const pod = object as Pod;
@@ -139,6 +149,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
     stop() {
       const all = [...active.values()];
       active.clear();
+      csi.stop();
       for (const volumes of all) volumes.stop();
     },
   };
@@ -147,7 +158,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
 function createWithMounts(
   services: PeerServices, uid: string, spec: ContainerSpec, plan: MountPlan, done: (result: RuntimeResult) => void,
 ): void {
-  const mounts = [...plan.mounts];
+  const mounts = [...plan.mounts], devices = [...spec.devices ?? [], ...plan.devices];
   let error: string | null = null;
   callEach(services, plan.subPaths, ({ volume, mount }, reply) => {
     if (reply.ok) mounts.push({ ...mount, source: reply.path ?? '' });
@@ -157,7 +168,7 @@ function createWithMounts(
     callEach(services, calls.map((call) => ({ call })), ({ call }, reply) => {
       if (!reply.ok) error ??= `failed to create the mount point "${call.path}" of container "${spec.name}": ${reply.message}`;
     }, () => {
-      if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts } }, done);
+      if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts, ...devices.length > 0 && { devices } } }, done);
       else done(configError(error));
     });
   });

@@ -24,7 +24,8 @@ export const etcPaths = ['/etc/hosts', '/etc/resolv.conf'] as const;
 
 export function mountedVolumes(pod: Pod): readonly Volume[] {
   if (pod.spec.volumes === undefined) return [];
-  const names = new Set(containersOf(pod).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)));
+  const names = new Set(containersOf(pod).flatMap(({ volumeMounts = [], volumeDevices = [] }) =>
+    [...volumeMounts, ...volumeDevices].map(({ name }) => name)));
   return pod.spec.volumes.filter(({ name }) => names.has(name));
 }
 

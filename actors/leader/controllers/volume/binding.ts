@@ -30,9 +30,9 @@ export function boundVolume(volume: PersistentVolume, claim: PersistentVolumeCla
 }
 
 export function boundClaim(claim: PersistentVolumeClaim, volume: PersistentVolume): PersistentVolumeClaim {
-  const { accessModes = [], capacity = {} } = volume.spec;
-  // After binding, only an expansion changes the claim's capacity.
-  const size = isClaimBound(claim) ? {} : { capacity };
+  const { accessModes = [], capacity = {}, volumeAttributesClassName: attributes } = volume.spec;
+  // After binding, only a resizer changes these.
+  const size = isClaimBound(claim) ? {} : { capacity, ...attributes && { currentVolumeAttributesClassName: attributes } };
   return {
     ...annotated(claim, { 'pv.kubernetes.io/bind-completed': 'yes', ...claim.spec.volumeName ? {} : boundByController }),
     spec: { ...claim.spec, volumeName: volume.metadata.name },

@@ -1,6 +1,7 @@
 // persistentVolumeClaim: the PersistentVolume that a claim is bound to.
 
 import { objectKey } from '../../../ids.ts';
+import { csiVolumeOf } from '../../../objects/csi.ts';
 import { isUnused } from '../../../objects/local-data.ts';
 import { matchesNodeSelector } from '../../../objects/node-affinity.ts';
 import { controllerOf, resources } from '../../../objects/objects.ts';
@@ -10,6 +11,8 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/s
 import type { Node } from '../../../objects/types.ts';
 import { levelOf } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
+import { planCsiVolume } from './csi.ts';
+import { modeMismatch } from './mounts.ts';
 import { planNfs } from './nfs.ts';
 import type { Unavailable, VolumeContext, VolumePlan, VolumeType } from './volume-type.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
@@ -22,7 +25,7 @@ export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeCl
   },
   plan({ claimName, readOnly }, context) {
     const volume = boundVolume(claimName, context);
-    const plan = 'error' in volume ? volume : planPersistentVolume(volume, context);
+    const plan = 'error' in volume ? volume : planPersistentVolume(volume, readOnly === true, context);
     if ('error' in plan) {
       return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
     }
@@ -46,18 +49,25 @@ function boundVolume(claimName: string, context: VolumeContext): PersistentVolum
   return volume;
 }
 
-function planPersistentVolume(volume: PersistentVolume, context: VolumeContext): VolumePlan | Unavailable {
+function planPersistentVolume(volume: PersistentVolume, readOnly: boolean, context: VolumeContext): VolumePlan | Unavailable {
   const { spec, metadata: { name } } = volume;
-  if (spec.volumeMode === 'Block') return { error: `volume "${name}" has volumeMode Block, which Shoal can't mount` };
+  const isBlock = spec.volumeMode === 'Block', mismatch = modeMismatch(context.pod, context.volume.name, isBlock);
+  if (mismatch !== null) return { error: mismatch };
   if (!isReachable(volume, context)) return { error: `the node affinity of volume "${name}" does not match this node` };
+  const csi = csiVolumeOf(volume);
+  if (csi !== null) return planCsiVolume(volume, csi, readOnly, context);
+  if (isBlock) {
+    if (spec.local === undefined) return { error: `volume "${name}" has volumeMode Block, which only csi and local volumes support` };
+    return { source: { kind: 'host', path: spec.local.path, type: 'BlockDevice' }, readOnly: false, appliesFsGroup: false };
+  }
   const { mountOptions = [] } = spec;
   if (spec.nfs !== undefined) return planNfs({ ...spec.nfs, mountOptions });
-  if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only nfs volumes support` };
+  if (mountOptions.length > 0) return { error: `volume "${name}" has mountOptions, which only csi and nfs volumes support` };
   if (spec.hostPath !== undefined) return planOnHost(spec.hostPath, false);
   if (spec.local !== undefined) return planOnHost({ path: spec.local.path, type: 'Directory' }, true);
   if (isReplicatedVolume(volume)) return { source: { kind: 'replicated', volume: name }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
   const local = localVolumeOf(volume);
-  if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume` };
+  if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume, or a CSI driver` };
   const mustExist = !isUnused(volume, context.pod, levelOf(context.state));
   return { source: { kind: 'local', handle: local.handle, mustExist }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
 }
