@@ -12,7 +12,8 @@ import { checkFirewall } from './firewall.ts';
 import { localHost } from './host.ts';
 import { checkPathMtu, podRangeOf } from './pod-network.ts';
 import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
-import { checkCgroups, checkClock, checkModules, checkTools } from './system.ts';
+import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from './system.ts';
+import { neededPorts } from '../firewall/needs.ts';
 import { hostOf } from '../../replication/libp2p/addresses.ts';
 import { isLinuxRoot } from '../../host/command.ts';
 import { readSettings } from '../../peer/settings.ts';
@@ -21,11 +22,11 @@ import { mustBeFree } from '../../host/free-port.ts';
 import { runningPeer } from '../pid.ts';
 
 export async function examine(dir: string, settings: Settings, member: string | undefined): Promise<Finding[]> {
-  const tcpPorts = [portOf(settings.listen), settings.apiPort];
+  const ports = (protocol: string): number[] => neededPorts(settings, false).filter((port) => port.protocol === protocol).map(({ first }) => first);
   const podRange = await podRangeOf(dir, settings, member !== undefined);
   const network = isLinuxRoot() ? [
     checkTools(localHost), checkModules(localHost), checkReplicatedVolumes(dir, localHost),
-    checkFirewall(localHost, { tcpPorts: [...tcpPorts, ...storePorts(dir)], podRange }),
+    checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }), checkRouteManager(localHost),
     member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
   ] : [
     findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo'),

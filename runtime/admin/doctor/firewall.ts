@@ -8,6 +8,8 @@ import type { Host } from './host.ts';
 
 export interface Needs {
   readonly tcpPorts: readonly number[];
+  /** VXLAN's by default. */
+  readonly udpPorts?: readonly number[];
   readonly podRange: string;
 }
 
@@ -27,8 +29,8 @@ export async function checkFirewall(host: Host, needs: Needs): Promise<Finding[]
   return problems.length > 0 ? problems : [ok('no default policy blocks peers, the API or pods')];
 }
 
-function checkTable(table: Table, { tcpPorts, podRange }: Needs): Finding[] {
-  const ports = [...tcpPorts.map((port) => `${port}/tcp`), `${vxlanPort}/udp`];
+function checkTable(table: Table, { tcpPorts, udpPorts = [vxlanPort], podRange }: Needs): Finding[] {
+  const ports = [...tcpPorts.map((port) => `${port}/tcp`), ...udpPorts.map((port) => `${port}/udp`)];
   const closed = table.dropsInput ? ports.filter((port) => !accepts(table.rules, port)) : [];
   const blocksPods = (table.dropsInput || table.dropsForwarded) && !table.rules.includes(podRange);
   const blocked = [...closed, ...blocksPods ? [`pod traffic (${podRange})`] : []];

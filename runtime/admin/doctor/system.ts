@@ -57,3 +57,13 @@ export async function checkClock(host: Host): Promise<Finding> {
   return warn(`${state}; peers whose clocks are an hour apart refuse to connect`,
     'install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`');
 }
+
+/** By default, systemd-networkd deletes the routes of other programs whenever it restarts. */
+export async function checkRouteManager(host: Host): Promise<Finding[]> {
+  if (await host.run('systemctl', 'is-active', 'systemd-networkd') === null) return [];
+  const { ok, warn } = findingsOf('routes'), config = await host.run('systemd-analyze', 'cat-config', 'systemd/networkd.conf') ?? '';
+  const value = [...config.matchAll(/^\s*ManageForeignRoutes\s*=\s*(\S*)/gm)].at(-1)?.[1] ?? '';
+  if (/^(no?|f(alse)?|off|0)$/i.test(value)) return [ok('systemd-networkd leaves the routes to pods alone')];
+  return [warn('a restart of systemd-networkd cuts pods off from other nodes until the peer restores its routes',
+    'set ManageForeignRoutes=no under [Network] in /etc/systemd/networkd.conf')];
+}

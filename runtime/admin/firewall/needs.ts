@@ -1,7 +1,7 @@
 // What a host's firewall must let in. `shoal install` opens this, and `shoal doctor` checks it.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { pathProbePort } from '../../../cluster/objects/node-network.ts';
+import { pathProbePort, wireguardPort } from '../../../cluster/objects/node-network.ts';
 import { vxlanPort } from '../../network/podnetwork/names.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { engineProblem } from '../../storage/replicated/tools.ts';
@@ -27,6 +27,7 @@ export function neededPorts(
     port('tcp', 'peers', Number(listen.split(':').at(-1))),
     port('tcp', 'Kubernetes API', apiPort),
     port('udp', 'VXLAN', vxlanPort),
+    port('udp', 'WireGuard', wireguardPort),
     ...runtime === 'process' ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)] : [],
     ...storesCopies ? [port('tcp', 'replicated volumes', volumeEngineLimits.portFirst, volumeEngineLimits.portLast)] : [],
   ];

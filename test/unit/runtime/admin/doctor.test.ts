@@ -9,7 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judgeDisk } from '../../../../runtime/admin/doctor/disk.ts';
 import { checkFirewall } from '../../../../runtime/admin/doctor/firewall.ts';
-import { checkCgroups, checkClock, checkModules, checkTools } from '../../../../runtime/admin/doctor/system.ts';
+import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from '../../../../runtime/admin/doctor/system.ts';
 import { shoalCommand } from '../../../e2e/cluster.ts';
 
 const host = (run, files = {}) => ({
@@ -50,6 +50,12 @@ test('what the pod network needs is a failure, and what is optional or unknown i
   assert.is((await checkClock(host(() => 'no'))).status, 'warn');
   assert.is((await checkClock(host(() => 'yes'))).status, 'ok');
   assert.match(checkCgroups(host(null, { '/sys/fs/cgroup/cgroup.controllers': 'cpuset pids\n' })).message, 'cpu, memory,');
+});
+
+test('systemd-networkd is reported unless its last setting spares the routes to pods', async () => {
+  const status = async (config) => (await checkRouteManager(host(() => config)))[0]?.status;
+  assert.equal(await Promise.all([null, '#ManageForeignRoutes=no', 'ManageForeignRoutes=yes\nManageForeignRoutes = false'].map(status)),
+    [undefined, 'warn', 'ok']);
 });
 
 test('a disk must be durable and have room, and should be fast', () => {

@@ -27,9 +27,10 @@ function mockUfw(initial) {
 }
 
 test('the ports follow the peer\'s flags and the features that it has', () => {
-  assert.equal(neededPorts(settings, false).map(describePort), ['7443/tcp (peers)', '6443/tcp (Kubernetes API)', '8472/udp (VXLAN)']);
+  assert.equal(neededPorts(settings, false).map(describePort),
+    ['7443/tcp (peers)', '6443/tcp (Kubernetes API)', '8472/udp (VXLAN)', '51871/udp (WireGuard)']);
   assert.equal(neededPorts({ listen: '[::]:7000', apiPort: 443, runtime: 'process' }, true).map((port) => describePort(port).split(' ')[0]),
-    ['7000/tcp', '443/tcp', '8472/udp', '8473/tcp', '8473/udp', '10810-10909/tcp']);
+    ['7000/tcp', '443/tcp', '8472/udp', '51871/udp', '8473/tcp', '8473/udp', '10810-10909/tcp']);
 });
 
 test('ufw gets what it lacks, follows changes, and ends as it began', async () => {
