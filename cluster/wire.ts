@@ -11,7 +11,7 @@ import type { CommandId, LoggedCommand } from './objects/commands.ts';
 import type { JoinMessage, PeerMessage } from './messages.ts';
 import type { LogsRequest } from './protocol/request.ts';
 import { nodeName, revision } from './ids.ts';
-import type { ObjectKey } from './ids.ts';
+import type { ObjectKey, PeerId } from './ids.ts';
 import { assert, unreachable } from './assert.ts';
 import { limits } from './limits.ts';
 import { dashboardLimits } from './limits/dashboard.ts';
@@ -56,9 +56,19 @@ export const decodeCommand = (data: Uint8Array): LoggedCommand | WireRefusal =>
 export const encodeMembers = (members: readonly LogMember[], level?: number): Uint8Array =>
   packOwn(level === undefined ? [packMembers(members)] : [packMembers(members), level]);
 
-export function decodeMembers(data: Uint8Array): readonly LogMember[] | WireRefusal {
+/** The data of a `config` entry that adds or replaces some members and removes others. From feature level 3 on. */
+export const encodeMemberChanges = (changed: readonly LogMember[], removed: readonly PeerId[]): Uint8Array =>
+  packOwn([packMembers(changed), 0, [...removed]]);
+
+/** The members after a `config` entry. One that lists only changes can't be read without the members `before` it. */
+export function decodeMembers(data: Uint8Array, before?: readonly LogMember[]): readonly LogMember[] | WireRefusal {
   const config = decodeConfig(data);
-  return isRefusal(config) ? config : config.members;
+  if (isRefusal(config)) return config;
+  const { members, removed } = config;
+  if (removed === null) return members;
+  if (before === undefined) return { refused: 'members: the entry lists only changes' };
+  const replaced = new Set([...removed, ...members.map(({ id }) => id)]);
+  return [...before.filter(({ id }) => !replaced.has(id)), ...members].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** The feature level that the entry turns on; 0 if none. */
@@ -68,13 +78,15 @@ export function levelSetBy({ kind, data }: Entry): number {
   return isRefusal(config) ? 0 : config.level;
 }
 
-interface ConfigData { readonly members: readonly LogMember[]; readonly level: number }
+interface ConfigData { readonly members: readonly LogMember[]; readonly level: number; readonly removed: readonly PeerId[] | null }
 
 function decodeConfig(data: Uint8Array): ConfigData | WireRefusal {
   const known = membersIn.get(data);
   if (known !== undefined) return known;
-  const config = decode(data, 'members', limits.messageBytesMax, (fields) =>
-    ({ members: readMembers(fields), level: fields.left > 0 ? fields.integer('level') : 0 }));
+  const config = decode(data, 'members', limits.messageBytesMax, (fields) => ({
+    members: readMembers(fields), level: fields.left > 0 ? fields.integer('level') : 0,
+    removed: fields.left > 0 ? fields.list('removed', limits.membersMax, (items) => items.peer('removed')) : null,
+  }));
   membersIn.set(data, config);
   return config;
 }

@@ -21,10 +21,11 @@ import type {
 import type { PeerMessage } from '../../cluster/messages.ts';
 import type { LogDiskEvent } from '../../cluster/ports.ts';
 import { applyEntry } from '../../cluster/state/apply.ts';
-import { decodeState } from '../../cluster/state/snapshot.ts';
+import { decodeInSteps } from '../../cluster/state/snapshot.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { keepChanges } from '../../cluster/state/watch.ts';
+import { createBacklog } from './backlog.ts';
 import type { Batch } from './commands.ts';
 import { createCompaction } from './compaction.ts';
 import type { Core } from '../core/core.ts';
@@ -33,7 +34,7 @@ import { createWriteTimes } from './write-times.ts';
 import { createSnapshots } from './snapshots.ts';
 import type { Snapshot } from './snapshots.ts';
 import { levelOf } from '../../cluster/state/level.ts';
-import { levelMismatch } from '../../cluster/release.ts';
+import { featureLevels, levelMismatch } from '../../cluster/release.ts';
 import { levelSetBy } from '../../cluster/wire.ts';
 import { releaseOf } from '../core/core.ts';
 
@@ -82,6 +83,8 @@ export interface Consensus {
   isCaughtUp(): boolean;
   /** Up to here at least this peer knows its membership: by its state, or by the word of a door. */
   knownTo(): Index;
+  /** A received snapshot is being decoded. */
+  isInstalling(): boolean;
   /** The state takes no new objects. */
   isFull(): boolean;
   /** The entries that a member asked for by repair. */
@@ -108,23 +111,61 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   const { changesKept } = core.config.logBounds ?? {};
   if (changesKept !== undefined) keepChanges(core.state, changesKept);
 
+  const backlog = createBacklog(commit, (work) => core.arm('log/apply', 0, () => asStep(work)));
+  /** While a large snapshot is decoded, the log stands still: nothing may be stored before the snapshot is known to be good. */
+  let installing = false;
+
   function feed(event: LogEvent, batch: Batch | null = null): void {
+    if (installing && isRepeated(event) && inbox.length >= limits.heldMessagesMax) return;
     inbox.push({ event, batch });
+    if (!stepping) run([], null);
+  }
+
+  /** Events that the work causes wait until it is done. It is dropped during an install, which empties the backlog. */
+  function asStep(work: () => void): void {
     if (stepping) return;
     stepping = true;
-    for (let next = inbox.shift(); next !== undefined; next = inbox.shift()) {
-      for (const effect of step(log, next.event, core.now())) execute(effect, next.batch);
+    work();
+    run([], null);
+  }
+
+  /** Carries out these effects, and then steps through the inbox. */
+  function run(first: readonly LogEffect[], firstBatch: Batch | null): void {
+    stepping = true;
+    for (let effects = first, batch = firstBatch; ;) {
+      for (const [at, effect] of effects.entries()) {
+        if (effect.type !== 'install') execute(effect, batch);
+        else if (!broken && !decode(effect, () => run(effects.slice(at + 1), batch))) return;
+      }
+      const next = inbox.shift();
+      if (next === undefined) break;
+      log.logsChanges = levelOf(core.state) >= featureLevels.nodeHealth;
+      effects = step(log, next.event, core.now());
+      batch = next.batch;
     }
     stepping = false;
   }
 
-  function execute(effect: LogEffect, batch: Batch | null): void {
+  /** Returns true if the snapshot is installed at once. Otherwise `resume` is called once it is. */
+  function decode({ meta, data }: Snapshot, resume: () => void): boolean {
+    const steps = decodeInSteps(data, core.once);
+    backlog.clear();
+    function advance(): boolean {
+      const result = steps.next();
+      installing = result.done !== true;
+      if (result.done === true) install(meta, data, result.value);
+      else core.arm('log/decode', 0, () => { if (advance()) resume(); });
+      return !installing;
+    }
+    return advance();
+  }
+
+  function execute(effect: Exclude<LogEffect, { type: 'install' }>, batch: Batch | null): void {
     if (broken) return;
     switch (effect.type) {
       case 'send': return hooks.send(effect.to, { kind: 'log', message: effect.message });
       case 'persist': return core.ports.disk.write(effect);
-      case 'commit': return commit(effect.entries);
-      case 'install': return install(effect.meta, effect.data);
+      case 'commit': return backlog.add(effect.entries);
       case 'need-snapshot': return encodeFor(effect.to);
       case 'arm': {
         const { timer } = effect;
@@ -156,6 +197,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   }
 
   function commit(entries: readonly Entry[]): void {
+    if (broken) return;
     const applied: Applied[] = [];
     for (const entry of entries) {
       if (entry.index <= core.state.revision) continue;
@@ -164,7 +206,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       if (level > releaseOf(core).maxLevel && stopsAt(level)) return;
       applied.push(applyEntry(core.state, entry, core.once));
       if (entry.kind === 'config') {
-        appliedMembers = membersOf(entry);
+        appliedMembers = membersOf(entry, appliedMembers);
         hooks.membership(appliedMembers, entry.index);
       }
       compaction.applied(entry);
@@ -203,8 +245,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     core.ports.disk.saveFact(committedFact, `${core.state.revision}/${core.state.term}`);
   }
 
-  function install(meta: SnapshotMeta, data: Uint8Array): void {
-    const next = decodeState(data, core.once);
+  function install(meta: SnapshotMeta, data: Uint8Array, next: State | { readonly refusal: string }): void {
     if ('refusal' in next) {
       // What the log would write next is this very snapshot.
       broken = true;
@@ -251,6 +292,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       const last = entries.findIndex((entry) => entry.index === index && entry.term === term);
       if (last < 0) return;
       feed({ type: 'learned', entries: entries.slice(0, last + 1), prevTerm: snapshot.term });
+      asStep(backlog.drain);
     },
     propose: (batch) => feed({ type: 'propose', data: batch.data }, batch),
     readIndex(done) {
@@ -281,12 +323,16 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
     durable: () => log.durable.index,
     isCaughtUp: () => isCaughtUp(log),
     knownTo: () => toIndex(Math.max(core.state.revision, log.votesFrom)),
+    isInstalling: () => installing,
     isFull: () => compaction.isFull(),
     entriesFrom: (first, bytesMax) => log.entries.committedFrom(first, bytesMax),
     termAt: (index) => log.entries.termAt(index),
     snapshotNow: snapshots.now,
   };
 }
+
+/** Its sender tries again if it is lost. */
+const isRepeated = ({ type }: LogEvent): boolean => type === 'message' || type === 'leader-known' || type === 'learned';
 
 /** The fact on disk: `index/term` of an entry that was applied, so committed. */
 export const committedFact = 'committed';

@@ -198,7 +198,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
 
   /** A leader acts only once it has applied everything that earlier terms committed. */
   function reportLeading(): void {
-    const leads = view.role === 'leader' && view.ready && core.state.revision >= consensus.describe().commit;
+    const leads = view.role === 'leader' && view.ready && core.state.term >= view.term;
     hooks.leading(leads ? view.term : null);
   }
 
@@ -297,6 +297,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     },
     disconnected(peer) {
       consensus.feed({ type: 'disconnected', peer });
+      spread.disconnected(peer);
       lag.disconnected(peer);
       retiring.disconnected(peer);
     },

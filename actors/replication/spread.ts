@@ -8,11 +8,12 @@
 import { unreachable } from '../../cluster/assert.ts';
 import { index } from '../../cluster/ids.ts';
 import type { Index, PeerId } from '../../cluster/ids.ts';
-import { createPublisher, createReceiver, publisherStep, receiverStep } from '../../cluster/gossip/feed.ts';
+import { announce, createPublisher, createReceiver, publisherStep, receiverStep } from '../../cluster/gossip/feed.ts';
 import {
   beatOf, createMembership, heldBy, liveMembers, livenessOf, step as membershipStep,
 } from '../../cluster/gossip/membership.ts';
 import { createRepair, repairStep } from '../../cluster/gossip/repair.ts';
+import { sourcesOf } from '../../cluster/gossip/tree.ts';
 import type {
   Beat, FeedBatch, GossipEffect, GossipEvent, GossipMessage, Liveness, PublisherEvent, ReceiverEvent,
   RepairEvent, RepairMessage, RepairView,
@@ -37,6 +38,7 @@ export interface Spread {
   committed(entries: readonly Entry[]): void;
   message(from: PeerId, message: GossipMessage | RepairMessage, kind: 'gossip' | 'repair'): void;
   feed(batch: FeedBatch): void;
+  disconnected(peer: PeerId): void;
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null };
   live(): readonly PeerId[];
   /** Up to where a member has the log on its disk, by what it said last in this run of it. */
@@ -71,7 +73,9 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   let view: RoleView | null = null, members: readonly LogMember[] = [];
   let publishing = false, beatDueMs = 0;
   /** What the leader was told of this peer directly, and which leader. */
-  let toldLeader = '';
+  let told: { readonly leader: PeerId | null; readonly word: string; readonly sinceMs: number } = { leader: null, word: '', sinceMs: 0 };
+  /** Null after the members or the leader changed. */
+  let sources: readonly PeerId[] | null = null;
   let unstoredBytes = 0;
   /** Until then the incarnation is not on disk, and a crash could hand it out again. */
   let isStarted = false;
@@ -136,9 +140,11 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
     const addresses = core.ports.network.addresses();
     // Of a thousand members' beats it takes a while until one has come round to a given member, and the
     // leader writes the Nodes' conditions.
-    const leader = view?.leader ?? null, word = JSON.stringify([leader, ready, reason, addresses]);
-    const isNews = leader !== null && leader !== core.self && (atOnce || word !== toldLeader);
-    if (isNews) toldLeader = word;
+    const leader = view?.leader ?? null, word = JSON.stringify([ready, reason, addresses]);
+    // A new leader knows older news by gossip, and a large cluster would swamp it with connections.
+    const greets = members.length <= limits.greetingMembersMax || core.now() - told.sinceMs < limits.recentNewsMs;
+    const isNews = leader !== null && leader !== core.self && (atOnce || word !== told.word || (leader !== told.leader && greets));
+    if (isNews) told = { leader, word, sinceMs: word === told.word ? told.sinceMs : core.now() };
     gossip({
       type: 'self', ...isNews ? { to: leader } : {},
       beat: {
@@ -157,13 +163,16 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   function publish(event: PublisherEvent): void {
     for (const effect of publisherStep(publisher, event)) {
       switch (effect.type) {
-        case 'publish': core.ports.network.publish(encodeFeed(effect.batch)); break;
+        case 'publish': core.ports.network.publish(encodeFeed(mayAnnounce() ? announce(effect.batch) : effect.batch)); break;
         case 'arm': core.arm('feed', effect.ms, () => publish({ type: 'timer' })); break;
         case 'disarm': core.disarm('feed'); break;
         default: unreachable(effect);
       }
     }
   }
+
+  /** Nobody but the leader answers a member that was removed, so it gets its last entries by the feed. */
+  const mayAnnounce = (): boolean => levelOf(core.state) >= featureLevels.nodeHealth && !hooks.departing();
 
   function reviewPublishing(): void {
     const wanted = view !== null && view.role === 'leader' && view.ready
@@ -196,8 +205,10 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
     return {
       applied: index(core.state.revision), termAt,
       // A voter that knows a leader is looked after by it; by its role, for its membership may be an old one.
-      active: view === null || view.role === 'learner'
-        || (view.role !== 'leader' && (view.leader === null || isStranded(core.self))),
+      active: !consensus.isInstalling() && (view === null || view.role === 'learner'
+        || (view.role !== 'leader' && (view.leader === null || isStranded(core.self)))),
+      sources: () => (sources ??= sourcesOf(core.self, members, view?.leader ?? null))
+        .filter((peer) => livenessOf(membership, peer) === 'alive' && !isStranded(peer)),
       term: view?.term ?? core.state.term, leader: view?.leader ?? null, appliedOf,
       furthest: membership.furthest,
       live: () => liveMembers(membership),
@@ -230,12 +241,14 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   return {
     members(next) {
       members = next;
+      sources = null;
       gossip({ type: 'members', members: next.map(({ id }) => id) });
       reviewPublishing();
       look();
     },
     role(next) {
       view = next;
+      sources = null;
       reviewPublishing();
       look();
     },
@@ -248,6 +261,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
       if (kind === 'gossip') hear(from, message as GossipMessage);
       else mend({ type: 'message', from, message: message as RepairMessage });
     },
+    disconnected: (peer) => mend({ type: 'disconnected', peer }),
     feed: (batch) => receive({ type: 'batch', batch }),
     liveness: (peer) => ({ status: livenessOf(membership, peer), beat: beatOf(membership, peer) }),
     live: () => liveMembers(membership),

@@ -85,6 +85,12 @@ function publish(p: Publisher, term: Term, out: PublisherEffect[]): void {
   p.pendingBytes = 0;
 }
 
+/** Leaves out the entries if they are large. Voters have them already, and each learner pulls them once. */
+export function announce(batch: FeedBatch): FeedBatch {
+  const bytes = batch.entries.reduce((sum, { data }) => sum + data.length, 0);
+  return bytes > limits.feedInlineBytesMax ? { ...batch, entries: [], announced: batch.entries.length } : batch;
+}
+
 // ── the others' side ─────────────────────────────────────────────────────────────────────────────────────
 
 export interface Receiver {
@@ -122,7 +128,7 @@ function take(r: Receiver, batch: FeedBatch, view: LogView, nowMs: number, out: 
   const last = lastOf(batch);
   const base = baseOf(r, view, nowMs);
   if (last <= base.index) return;
-  out.push({ type: 'seen', from: batch.from, index: last });
+  out.push({ type: 'seen', from: batch.from, index: last, ...batch.announced === undefined ? {} : { announced: true } });
   if (batch.entries.length === 0) return;
   const same = r.held.get(batch.first);
   if (same === undefined || lastOf(same) < last) r.held.set(batch.first, batch);
@@ -172,5 +178,5 @@ function baseOf(r: Receiver, view: LogView, nowMs: number): Base {
 }
 
 function lastOf(batch: FeedBatch): Index {
-  return index(batch.first + batch.entries.length - 1);
+  return index(batch.first + (batch.announced ?? batch.entries.length) - 1);
 }

@@ -1,6 +1,7 @@
 // Anti-entropy: a member that is behind and makes no progress pulls what it misses from another member, not
 // preferably from the leader, so that the leader's cost does not grow with the members. What the other has
-// compacted comes as a snapshot, chunk by chunk, each asked for.
+// compacted comes as a snapshot, chunk by chunk, each asked for. What the feed has only announced is pulled
+// at once, along a tree (`tree.ts`).
 //
 // What always holds: one pull at a time; the next is sent only when what the last one brought is applied;
 // each pull has a deadline, after which another member is asked. What is learned is contiguous to the own
@@ -13,7 +14,7 @@ import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { SnapshotMeta } from '../protocol/log.ts';
 import type { Random } from '../random.ts';
-import { createServed, expireServed, serve } from './serve.ts';
+import { createServed, expireServed, serve, serveHeld } from './serve.ts';
 import type { Served } from './serve.ts';
 import type { RepairEffect, RepairEvent, RepairMessage, RepairTimer, RepairView } from '../protocol/gossip.ts';
 
@@ -45,6 +46,12 @@ export interface Repair {
   /** The highest index that the feed showed to be committed, and who showed it. */
   seen: Index;
   seenFrom: PeerId | null;
+  /** The highest index that the feed announced without its entry. */
+  announced: Index;
+  /** Sources that failed lately, and until when they are passed over. */
+  readonly avoided: Map<PeerId, number>;
+  /** Of the event being handled. */
+  nowMs: number;
   /** Who failed to help since the last progress. */
   readonly tried: Set<PeerId>;
   guesses: number;
@@ -56,25 +63,36 @@ export interface Repair {
 export function createRepair(self: PeerId, random: Random): Repair {
   return {
     self, random, phase: { at: 'idle' }, lastId: 0, seen: index(0), seenFrom: null, tried: new Set(),
-    guesses: 0, polls: 0, served: createServed(),
+    announced: index(0), avoided: new Map(), nowMs: 0, guesses: 0, polls: 0, served: createServed(),
   };
 }
 
 /** Updates `r` in place; `nowMs` is monotonic. */
 export function repairStep(r: Repair, event: RepairEvent, view: RepairView, nowMs: number): RepairEffect[] {
   const out: RepairEffect[] = [];
+  r.nowMs = nowMs;
   switch (event.type) {
     case 'timer': fire(r, event.timer, view, nowMs, out); break;
     case 'message': receive(r, event.from, event.message, view, nowMs, out); break;
     case 'seen':
       if (event.index >= r.seen) r.seenFrom = event.from;
       r.seen = index(Math.max(r.seen, event.index));
+      if (event.announced) onAnnounced(r, event.index, view, out);
+      break;
+    case 'disconnected':
+      if (r.phase.at === 'pulling' && r.phase.peer === event.peer && view.active) failed(r, event.peer, view, out);
       break;
     case 'look': break;
     default: unreachable(event);
   }
+  serveHeld(r.served, r.self, view, nowMs, out);
   look(r, view, out);
   return out;
+}
+
+function onAnnounced(r: Repair, last: Index, view: RepairView, out: RepairEffect[]): void {
+  r.announced = index(Math.max(r.announced, last));
+  if (view.active && last > view.applied && (r.phase.at === 'idle' || r.phase.at === 'waiting')) pull(r, view, out);
 }
 
 function fire(r: Repair, timer: RepairTimer, view: RepairView, nowMs: number, out: RepairEffect[]): void {
@@ -87,11 +105,16 @@ function fire(r: Repair, timer: RepairTimer, view: RepairView, nowMs: number, ou
       else pull(r, view, out);
       return;
     case 'repair-timeout':
-      if (phase.at === 'pulling' || phase.at === 'copying' || phase.at === 'settling') {
+      if (view.active && (phase.at === 'pulling' || phase.at === 'copying' || phase.at === 'settling')) {
         failed(r, phase.peer, view, out);
       }
       return;
     case 'repair-snapshot': return expireServed(r.served, nowMs, out);
+    case 'repair-held': {
+      const next = [...r.served.held.values()].find(({ untilMs }) => untilMs > nowMs);
+      if (next !== undefined) out.push({ type: 'arm', timer, ms: Math.ceil(next.untilMs - nowMs) });
+      return;
+    }
     default: return unreachable(timer);
   }
 }
@@ -148,21 +171,24 @@ function proceed(r: Repair, view: RepairView, out: RepairEffect[]): void {
 
 function failed(r: Repair, peer: PeerId, view: RepairView, out: RepairEffect[]): void {
   r.tried.add(peer);
+  for (const [other, untilMs] of r.avoided) if (untilMs <= r.nowMs) r.avoided.delete(other);
+  r.avoided.set(peer, r.nowMs + limits.feedSourceAvoidedMs);
   pull(r, view, out);
 }
 
 function pull(r: Repair, view: RepairView, out: RepairEffect[]): void {
-  const peer = choose(r, view);
+  const source = r.announced > view.applied ? view.sources?.().find((each) => (r.avoided.get(each) ?? 0) <= r.nowMs) : undefined;
+  const peer = source ?? choose(r, view);
   if (peer === null) return wait(r, view, out);
   r.polls = 0;
-  pullFrom(r, peer, view, out);
+  pullFrom(r, peer, view, out, source !== undefined);
 }
 
-function pullFrom(r: Repair, peer: PeerId, view: RepairView, out: RepairEffect[]): void {
+function pullFrom(r: Repair, peer: PeerId, view: RepairView, out: RepairEffect[], hold: boolean = false): void {
   r.lastId += 1;
   const first = index(view.applied + 1);
   r.phase = { at: 'pulling', peer, id: r.lastId, first };
-  out.push({ type: 'send', to: peer, message: { type: 'pull', id: r.lastId, first } });
+  out.push({ type: 'send', to: peer, message: { type: 'pull', id: r.lastId, first, ...hold && { hold } } });
   out.push({ type: 'arm', timer: 'repair-timeout', ms: limits.repairTimeoutMs });
 }
 

@@ -2,7 +2,7 @@
 // the state in chunks. What always holds: at most one encoded snapshot is kept, until nobody has asked for it
 // for `repairSnapshotKeptMs`; a pull of any size costs one message of at most about `repairBytesMax`.
 
-import type { PeerId } from '../ids.ts';
+import type { Index, PeerId } from '../ids.ts';
 import { index } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { SnapshotMeta } from '../protocol/log.ts';
@@ -13,10 +13,12 @@ interface Snapshot { readonly meta: SnapshotMeta; readonly data: Uint8Array }
 export interface Served {
   snapshot: Snapshot | null;
   usedMs: number;
+  /** Pulls for announced entries that this member doesn't have yet: one for each asker, oldest first. */
+  readonly held: Map<PeerId, { readonly id: number; readonly first: Index; readonly untilMs: number }>;
 }
 
 export function createServed(): Served {
-  return { snapshot: null, usedMs: 0 };
+  return { snapshot: null, usedMs: 0, held: new Map() };
 }
 
 type Asked = Extract<RepairMessage, { type: 'pull' | 'pull-snapshot' }>;
@@ -26,6 +28,7 @@ export function serve(
   out: RepairEffect[],
 ): void {
   const { id } = asked;
+  served.held.delete(to);
   const startSnapshot = (): void => {
     const snapshot = freshSnapshot(served, view);
     if (snapshot !== null) return sendChunk(served, snapshot, to, id, 0, nowMs, out);
@@ -42,6 +45,11 @@ export function serve(
   const range = view.entriesFrom(asked.first, limits.repairBytesMax);
   if (range === 'compacted') return startSnapshot();
   const last = range.entries.at(-1);
+  if (last === undefined && asked.hold) {
+    if (served.held.size === 0) out.push({ type: 'arm', timer: 'repair-held', ms: limits.feedPullHeldMs });
+    served.held.set(to, { id, first: asked.first, untilMs: nowMs + limits.feedPullHeldMs });
+    return;
+  }
   if (last === undefined) {
     out.push({ type: 'send', to, message: { type: 'nothing', id, applied: view.applied } });
     return;
@@ -51,6 +59,13 @@ export function serve(
   };
   const commit = index(Math.max(view.applied, last.index));
   out.push({ type: 'send', to, message: { type: 'range', id, batch, commit } });
+}
+
+/** Answers the held pulls whose entries have come, or whose time is up. */
+export function serveHeld(served: Served, self: PeerId, view: RepairView, nowMs: number, out: RepairEffect[]): void {
+  for (const [to, { id, first, untilMs }] of served.held) {
+    if (first <= view.applied || untilMs <= nowMs) serve(served, self, to, { type: 'pull', id, first }, view, nowMs, out);
+  }
 }
 
 /** Drops the snapshot that nobody asked for lately. */
@@ -72,7 +87,9 @@ function sendChunk(
   served: Served, snapshot: Snapshot, to: PeerId, id: number, offset: number, nowMs: number,
   out: RepairEffect[],
 ): void {
-  const { meta, data } = snapshot;
+  const { data } = snapshot;
+  // The receiver keeps the first chunk's members.
+  const meta = offset === 0 ? snapshot.meta : { ...snapshot.meta, members: [] };
   if (offset >= data.length) return;
   if (served.snapshot === null) {
     out.push({ type: 'arm', timer: 'repair-snapshot', ms: limits.repairSnapshotKeptMs });

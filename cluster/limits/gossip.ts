@@ -33,10 +33,23 @@ export const gossipLimits = {
   clockSkewClearMs: 2_000,
   /** A clock is read to within half a round trip. Slower pings are not used for it. */
   clockSampleRoundTripMsMax: 1_000,
+  /** Each member knows of every other, and holds the whole state. Further nodes join as workers. */
   membersMax: 1_000,
+  /** Up to this size, a new leader hears from every member at once. Beyond it, only from those with recent news. */
+  greetingMembersMax: 64,
+  /** News is recent until gossip has surely spread it. */
+  recentNewsMs: 60_000,
   /** The leader collects committed entries this long before it publishes a batch. */
   feedBatchMs: 20,
   feedBatchBytesMax: 512 * 1024,
+  /** A larger batch is only announced, and pulled once. The mesh delivers about two copies, which below this cost less. */
+  feedInlineBytesMax: 512,
+  /** Learners that pull from one member. Four voters and four levels reach 1,360. */
+  feedFanOut: 4,
+  /** How long a member holds a pull for entries that it is still waiting for itself. Less than `repairTimeoutMs`. */
+  feedPullHeldMs: 1_000,
+  /** A source that failed is passed over for this long, so that a broken path delays few batches. */
+  feedSourceAvoidedMs: 30_000,
   /** A leader that has nothing to publish says every so often who leads and how far the log is. */
   feedAnnounceMs: 2_000,
   /** Out-of-order feed batches held while a gap is repaired. */

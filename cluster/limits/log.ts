@@ -51,6 +51,15 @@ export const logLimits = {
   uncommittedEntriesMax: 16_384,
   /** … or this many bytes of them: a leader without a quorum must not fill its memory. */
   uncommittedBytesMax: 64 * 1024 * 1024,
+  /** Entries and bytes that are applied in one event: about 50 ms of work. */
+  applySliceEntries: 512,
+  applySliceBytes: 2 * 1024 * 1024,
+  /** Committed entries that may wait for their slice. */
+  unappliedEntriesMax: 65_536,
+  /** Bytes of a received snapshot that are decoded in one event. */
+  decodeSliceBytes: 2 * 1024 * 1024,
+  /** A membership of up to this many is logged whole, about 1 KB. So is any change of a vote or of the feature level. */
+  wholeMembershipMax: 8,
   /** Answers waiting for a slow disk; beyond it the newest are dropped, as a network may. */
   heldMessagesMax: 4_096,
   /** Reads waiting for a confirming round on the leader; beyond it they are refused with `full`. */

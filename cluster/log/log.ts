@@ -13,7 +13,7 @@ import { index as toIndex, term as toTerm } from '../ids.ts';
 import type { Index, PeerId, Term } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { Random } from '../random.ts';
-import { encodeMembers } from '../wire.ts';
+import { encodeMemberChanges, encodeMembers } from '../wire.ts';
 import { createDurable, flush, onPersisted, send, sendDurably } from './durable.ts';
 import type { Durable } from './durable.ts';
 import {
@@ -22,7 +22,7 @@ import {
 } from './election.ts';
 import { Entries } from './entries.ts';
 import { onAppend, onLeaderKnown, onLearned } from './follow.ts';
-import { changesBetween, createConfig, growsFromOne, lastConfig, sortMembers } from './members.ts';
+import { changesBetween, createConfig, growsFromOne, lastConfig, learnerChanges, sortMembers } from './members.ts';
 import type { Config } from './members.ts';
 import { holdsLease, onRead, serveReads } from './read.ts';
 import { appendEntries, configOf, metaAt, onCompacted } from './record.ts';
@@ -69,6 +69,8 @@ export interface Log {
   /** Monotonic; as of the event being handled. */
   nowMs: number;
   started: boolean;
+  /** Set by the owner once every member can read config entries that list only changes. */
+  logsChanges: boolean;
   term: Term;
   vote: PeerId | null;
   role: LogRole;
@@ -117,7 +119,7 @@ export function createLog(config: LogConfig, recovery: LogRecovery, random: Rand
   // A write torn between entries and term: no vote of the entries' term can have left before it was whole.
   const torn = entries.lastTerm > hard.term;
   const log: Log = {
-    self: config.self, random, bounds: { ...defaultBounds, ...config.bounds }, nowMs: 0, started: false,
+    self: config.self, random, bounds: { ...defaultBounds, ...config.bounds }, nowMs: 0, started: false, logsChanges: false,
     term: torn ? entries.lastTerm : hard.term, vote: torn ? null : hard.vote, role: 'learner', leader: null,
     heardMs: -Infinity, quietSinceMs: 0, electionTimeoutMs: 0,
     timing: createTiming(config.electionTimeoutMs), lastLedTerm: hard.term, loss: null,
@@ -127,7 +129,7 @@ export function createLog(config: LogConfig, recovery: LogRecovery, random: Rand
     leading: null, incoming: null, out: [],
     told: { role: 'learner', term: toTerm(0), leader: null, ready: false, config: null, committed: false },
   };
-  for (const entry of kept) if (entry.kind === 'config') log.configs.push(configOf(entry));
+  for (const entry of kept) if (entry.kind === 'config') log.configs.push(configOf(entry, lastConfig(log.configs).members));
   log.durable.hardChanged = unsaved || torn;
   if (unsaved) log.durable.unsaved = kept;
   return log;
@@ -355,7 +357,9 @@ function takeBackChange(log: Log): void {
 
 function appendMembership(log: Log, leading: Leading, members: readonly LogMember[], level?: number): void {
   const { term } = log, index = toIndex(log.entries.lastIndex + 1);
-  lead(log, leading, [{ index, term, kind: 'config', data: encodeMembers(sortMembers(members), level) }]);
+  const changes = log.logsChanges && level === undefined ? learnerChanges(lastConfig(log.configs).members, members) : null;
+  const data = changes === null ? encodeMembers(sortMembers(members), level) : encodeMemberChanges(changes.changed, changes.removed);
+  lead(log, leading, [{ index, term, kind: 'config', data }]);
 }
 
 /** Appends as leader. */

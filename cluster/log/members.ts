@@ -4,7 +4,9 @@
 // is in force from the moment its entry is appended.
 
 import { assert } from '../assert.ts';
+import { sameContent } from '../canonical.ts';
 import type { Index, PeerId } from '../ids.ts';
+import { limits } from '../limits.ts';
 import type { LogMember } from '../protocol/log.ts';
 
 export interface Config {
@@ -56,6 +58,18 @@ export function growsFromOne(before: readonly LogMember[], after: readonly LogMe
   const voters = (members: readonly LogMember[]): number => members.filter(({ voter }) => voter).length;
   return voters(before) === 1 && voters(after) === 3 && after.length === before.length
     && changesBetween(before, after) === 2;
+}
+
+/** Null if the whole membership should be logged: it is small, or a voter changes. */
+export function learnerChanges(
+  before: readonly LogMember[], after: readonly LogMember[],
+): { readonly changed: readonly LogMember[]; readonly removed: readonly PeerId[] } | null {
+  if (after.length <= limits.wholeMembershipMax) return null;
+  const old = new Map(before.map((each) => [each.id, each])), kept = new Set(after.map(({ id }) => id));
+  const changed = sortMembers(after.filter((each) => !sameContent(each, old.get(each.id))));
+  const removed = before.filter(({ id }) => !kept.has(id));
+  const changesVote = removed.some(({ voter }) => voter) || changed.some(({ id, voter }) => voter !== (old.get(id)?.voter ?? false));
+  return changesVote ? null : { changed, removed: removed.map(({ id }) => id) };
 }
 
 /** How many members' existence or voter flag differ between two memberships. */

@@ -8,14 +8,14 @@ import { noteAppended, noteTruncated } from './durable.ts';
 import type { Log } from './log.ts';
 import { configAt, createConfig, forgetConfigs, lastConfig } from './members.ts';
 import type { Config } from './members.ts';
-import type { Entry, LogMember, SnapshotMeta } from '../protocol/log.ts';
+import type { Entry, LogMember, LogRecovery, SnapshotMeta } from '../protocol/log.ts';
 
 /** Adds entries that follow the last one. The array is kept, so nobody may change it afterwards. */
 export function appendEntries(log: Log, entries: readonly Entry[]): void {
   if (entries.length === 0) return;
   log.entries.append(entries);
   noteAppended(log, entries);
-  for (const entry of entries) if (entry.kind === 'config') log.configs.push(configOf(entry));
+  for (const entry of entries) if (entry.kind === 'config') log.configs.push(configOf(entry, lastConfig(log.configs).members));
 }
 
 /**
@@ -67,13 +67,18 @@ export function metaAt(log: Log, index: Index): SnapshotMeta | null {
   return term === null ? null : { index, term, members: configAt(log.configs, index).members };
 }
 
-export function configOf(entry: Entry): Config {
-  const config = createConfig(entry.index, membersOf(entry));
+export function configOf(entry: Entry, before?: readonly LogMember[]): Config {
+  const config = createConfig(entry.index, membersOf(entry, before));
   return entry.index > 1 && levelSetBy(entry) > 0 ? { ...config, raisesLevel: true } : config;
 }
 
-export function membersOf({ index, data }: Entry): readonly LogMember[] {
-  const members = decodeMembers(data);
+/** The members at the end of a stored log. */
+export function lastMembers({ snapshot, entries }: Pick<LogRecovery, 'snapshot' | 'entries'>): readonly LogMember[] {
+  return entries.reduce((members, entry) => (entry.kind === 'config' ? membersOf(entry, members) : members), snapshot.members);
+}
+
+export function membersOf({ index, data }: Entry, before?: readonly LogMember[]): readonly LogMember[] {
+  const members = decodeMembers(data, before);
   assert(!isRefusal(members), `config entry ${index} can't be read`);
   return members;
 }
@@ -86,7 +91,7 @@ export function wellFormed(
   for (const entry of entries) {
     at += 1;
     if (entry.index !== at || !(entry.term >= before) || !(entry.term <= termMax)) return false;
-    if (entry.kind === 'config' && isRefusal(decodeMembers(entry.data))) return false;
+    if (entry.kind === 'config' && isRefusal(decodeMembers(entry.data, []))) return false;
     before = entry.term;
   }
   return Number.isSafeInteger(prevIndex) && prevIndex >= 0 && Number.isSafeInteger(before);

@@ -75,7 +75,9 @@ function sendChunks(log: Log, peer: Progress, transfer: Transfer): void {
     const chunk = data.subarray(offset, offset + log.bounds.snapshotChunkBytes);
     transfer.sent += chunk.length;
     const { round } = log.leading;
-    send(log, peer.id, { type: 'snapshot', term: log.term, meta, offset, total, data: chunk, round });
+    // The receiver installs the members of the last chunk.
+    const sent = transfer.sent < total ? { ...meta, members: [] } : meta;
+    send(log, peer.id, { type: 'snapshot', term: log.term, meta: sent, offset, total, data: chunk, round });
   } while (transfer.sent < total && transfer.sent - transfer.acknowledged < aheadMax);
 }
 

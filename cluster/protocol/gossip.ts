@@ -85,11 +85,13 @@ export interface FeedBatch {
   readonly first: Index;
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
+  /** The batch has this many entries, but they are left out, and learners pull them. From feature level 3 on. */
+  readonly announced?: number;
 }
 
 export type RepairMessage =
-  /** Give me committed entries from `first` on (at most `limits.repairBytesMax`). */
-  | { readonly type: 'pull'; readonly id: number; readonly first: Index }
+  /** Give me committed entries from `first` on (at most `limits.repairBytesMax`). `hold`: they were announced, so wait for them. */
+  | { readonly type: 'pull'; readonly id: number; readonly first: Index; readonly hold?: true }
   | { readonly type: 'range'; readonly id: number; readonly batch: FeedBatch; readonly commit: Index }
   /** The range is compacted: a snapshot follows in chunks, each asked for by `pull-snapshot`. */
   | { readonly type: 'pull-snapshot'; readonly id: number; readonly index: Index; readonly offset: number }
@@ -134,13 +136,13 @@ export type ReceiverEffect =
   | { readonly type: 'learned'; readonly entries: readonly Entry[]; readonly prevTerm: Term }
   | { readonly type: 'leader-known'; readonly leader: PeerId; readonly term: Term }
   /** Everything up to here is committed: for repair, which finds out what is missing. */
-  | { readonly type: 'seen'; readonly from: PeerId; readonly index: Index }
+  | { readonly type: 'seen'; readonly from: PeerId; readonly index: Index; readonly announced?: true }
   /** A committed entry has another term here than there: a broken disk, or another cluster. Not taken. */
   | { readonly type: 'diverged'; readonly from: PeerId; readonly index: Index };
 
 // ── repair ───────────────────────────────────────────────────────────────────────────────────────────────
 
-export type RepairTimer = 'repair' | 'repair-timeout' | 'repair-snapshot';
+export type RepairTimer = 'repair' | 'repair-timeout' | 'repair-snapshot' | 'repair-held';
 
 /** What repair asks of its owner at each step. */
 export interface RepairView extends LogView {
@@ -157,6 +159,8 @@ export interface RepairView extends LogView {
   /** Committed entries of the own log: at least one if `first` is committed, else about `bytesMax` bytes. */
   readonly entriesFrom: (first: Index, bytesMax: number) =>
     { readonly entries: readonly Entry[]; readonly prevTerm: Term } | 'compacted';
+  /** The live members to pull announced entries from, best first. */
+  readonly sources?: () => readonly PeerId[];
   /** Whether every member understands the message `preparing`. */
   readonly saysPreparing?: boolean;
   /** The state as it is now, encoded: costly, so asked for rarely. */
@@ -168,7 +172,8 @@ export type RepairEvent =
   | { readonly type: 'timer'; readonly timer: RepairTimer }
   | { readonly type: 'message'; readonly from: PeerId; readonly message: RepairMessage }
   /** The feed of that peer shows that everything up to here is committed somewhere. */
-  | { readonly type: 'seen'; readonly from: PeerId; readonly index: Index }
+  | { readonly type: 'seen'; readonly from: PeerId; readonly index: Index; readonly announced?: true }
+  | { readonly type: 'disconnected'; readonly peer: PeerId }
   /** The own state, a beat or the members changed. */
   | { readonly type: 'look' };
 

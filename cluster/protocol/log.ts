@@ -5,7 +5,7 @@
 
 import type { Index, PeerId, Term } from '../ids.ts';
 
-/** One entry. `data` of a `config` entry is a wire-encoded `LogMember[]`; of a `noop` entry it is empty. */
+/** One entry. `data` of a `config` entry is the members or their changes, wire-encoded; of a `noop` entry it is empty. */
 export interface Entry {
   readonly index: Index;
   readonly term: Term;

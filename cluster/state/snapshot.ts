@@ -6,6 +6,7 @@
 
 import { revision, term } from '../ids.ts';
 import type { ObjectKey, Revision, Term } from '../ids.ts';
+import { limits } from '../limits.ts';
 import { jsonOnce } from '../objects/encoded.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { eachTime } from '../ports.ts';
@@ -98,22 +99,32 @@ export function joined(chunks: readonly Uint8Array[]): Uint8Array {
 
 /** The state, or why the bytes are none. Never throws for what the bytes hold. */
 export function decodeState(bytes: Uint8Array, once: OncePort = eachTime): State | Refused {
-  const read = once.snapshot(bytes, () => readWhole(bytes));
+  const read = once.snapshot(bytes, () => {
+    const steps = readInSteps(bytes);
+    for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+  });
+  return 'refusal' in read ? read : stateOf(read);
+}
+
+/** Like `decodeState`, with a pause after about `decodeSliceBytes`. */
+export function* decodeInSteps(bytes: Uint8Array, once: OncePort = eachTime): Generator<void, State | Refused, void> {
+  if (bytes.length <= limits.decodeSliceBytes) return decodeState(bytes, once);
+  const own = yield* readInSteps(bytes), read = once.snapshot(bytes, () => own);
   return 'refusal' in read ? read : stateOf(read);
 }
 
 interface Refused { readonly refusal: string }
 
-function readWhole(bytes: Uint8Array): Contents | Refused {
+function* readInSteps(bytes: Uint8Array): Generator<void, Contents | Refused, void> {
   try {
-    return readContents(bytes);
+    return yield* readContents(bytes);
   } catch (error) {
     // JSON and UTF-8 that are none, and objects whose shape is not that of their kind.
     return { refusal: `not a snapshot: ${error instanceof Error ? error.message : 'unreadable'}` };
   }
 }
 
-function readContents(bytes: Uint8Array): Contents | Refused {
+function* readContents(bytes: Uint8Array): Generator<void, Contents | Refused, void> {
   const lines = linesOf(bytes), first = lines.next();
   const head = first.done === true ? null : JSON.parse(first.value) as Head | null;
   if (!Array.isArray(head?.windows) || !Array.isArray(head?.digest)) {
@@ -139,7 +150,13 @@ function readContents(bytes: Uint8Array): Contents | Refused {
     usedAt += 1;
     made.windows = made.windows.with(window[0], windowFrom(window, revision(usedAt)));
   }
+  let read = 0;
   for (const line of lines) {
+    if (read >= limits.decodeSliceBytes) {
+      read = 0;
+      yield;
+    }
+    read += line.length;
     const [key, object] = JSON.parse(line) as [ObjectKey, KubeObject];
     if (typeof key !== 'string' || typeof object?.metadata !== 'object') {
       return { refusal: `not a snapshot: no object after ${made.objects.size} of them` };

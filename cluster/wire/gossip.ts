@@ -78,7 +78,8 @@ function readBeat(items: Fields): Beat {
 // ── feed and repair ──────────────────────────────────────────────────────────────────────────────────────
 
 export function packFeed(batch: FeedBatch): Plain {
-  return [batch.from, batch.term, batch.first, batch.prevTerm, packEntries(batch.first, batch.entries)];
+  const announced = batch.announced === undefined ? [] : [batch.announced];
+  return [batch.from, batch.term, batch.first, batch.prevTerm, packEntries(batch.first, batch.entries), ...announced];
 }
 
 export function readFeed(fields: Fields): FeedBatch {
@@ -88,13 +89,16 @@ export function readFeed(fields: Fields): FeedBatch {
   const prevTerm = fields.term('prevTerm');
   if (first === 0) malformed('index 0 is before the first entry');
   const entries = readEntries(fields, first, prevTerm, term);
-  return { from, term, first, prevTerm, entries };
+  if (fields.left === 0) return { from, term, first, prevTerm, entries };
+  const announced = fields.integer('announced', limits.uncommittedEntriesMax);
+  if (announced === 0 || entries.length > 0 || !Number.isSafeInteger(first + announced)) malformed('the announcement is inconsistent');
+  return { from, term, first, prevTerm, entries, announced };
 }
 
 export function packRepairMessage(m: RepairMessage): Plain {
   const type = repairTypes.indexOf(m.type);
   switch (m.type) {
-    case 'pull': return [type, m.id, m.first];
+    case 'pull': return [type, m.id, m.first, ...m.hold ? [true] : []];
     case 'range': return [type, m.id, packFeed(m.batch), m.commit];
     case 'pull-snapshot': return [type, m.id, m.index, m.offset];
     case 'snapshot-chunk': return [type, m.id, packMeta(m.meta), m.offset, m.total, m.data];
@@ -108,7 +112,7 @@ export function readRepairMessage(fields: Fields): RepairMessage {
   const type = fields.word('type', repairTypes);
   const id = fields.integer('id');
   switch (type) {
-    case 'pull': return { type, id, first: fields.index('first') };
+    case 'pull': return { type, id, first: fields.index('first'), ...fields.left > 0 && fields.flag('hold') ? { hold: true } : {} };
     case 'range': {
       const nested = fields.nested('batch');
       const batch = readFeed(nested);

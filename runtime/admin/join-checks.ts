@@ -5,7 +5,7 @@ import { connect } from 'node:tls';
 import { revision } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
-import { membersOf } from '../../cluster/log/record.ts';
+import { lastMembers } from '../../cluster/log/record.ts';
 import { epochOf } from '../../cluster/log/recover.ts';
 import { decodeMessage, encodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { openDisk } from '../replication/disk.ts';
@@ -41,9 +41,7 @@ export async function wasGivenUp(dir: string, settings: Settings, address: strin
   const { encryptionKeyFile: keyFile } = settings;
   const disk = await openDisk(dir, () => undefined, keyFile === null ? {} : { keyFile });
   await disk.close();
-  const { entries, snapshot, hard } = disk.recovery.log;
-  const last = entries.findLast(({ kind }) => kind === 'config');
-  const members = (last === undefined ? snapshot.members : membersOf(last)).map(({ id }) => id);
+  const { hard } = disk.recovery.log, members = lastMembers(disk.recovery.log).map(({ id }) => id);
   return members.length > 1 && await epochWithoutUs(dir, address, members) > epochOf(hard.term);
 }
 

@@ -226,7 +226,7 @@ export function createChecker(
   }
 
   function judgeMembers({ data, index }: Entry): void {
-    const members = decodeMembers(data);
+    const members = decodeMembers(data, committedMembers);
     if (isRefusal(members)) return;
     marks.members(members, committedMembers);
     newcomers.committed(members, index);
@@ -447,7 +447,7 @@ function uncommittedOn({ id, name, synced }: DiskView, applied: number): DiskVie
   return { id, name, synced: { ...synced, entries } };
 }
 
-/** The voters that a config entry puts in force. */
+/** The voters that a config entry puts in force. One that lists only changes leaves them as they are. */
 function votersIn({ kind, data }: Entry): readonly (readonly PeerId[])[] {
   if (kind !== 'config') return [];
   const members = decodeMembers(data);

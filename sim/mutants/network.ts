@@ -8,7 +8,7 @@ export const networkMutants: readonly Mutant[] = [
     what: 'a node gets a subnet that another node has',
     edits: [{
       file: 'actors/leader/controllers/network/node-subnets.ts',
-      find: '!taken.some(', replace: '!taken.slice(1).some(',
+      find: 'for (const subnet of all) for', replace: 'for (const subnet of all.slice(1)) for',
     }],
     draw: { classes: ['crash', 'replace'], chaosOnly: true },
   },

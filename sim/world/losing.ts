@@ -6,7 +6,7 @@
 
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import { hash32 } from '../../cluster/random.ts';
-import { decodeMembers, isRefusal } from '../../cluster/wire.ts';
+import { lastMembers } from '../../cluster/log/record.ts';
 import { holds } from '../check/log/log.ts';
 import type { DiskView } from '../check/log/log.ts';
 import { mayLose } from '../faults/atlas.ts';
@@ -47,9 +47,7 @@ export function canSpare(world: World, machine: Machine): boolean {
 /** The members by the last entry on this disk that says so, of those up to `upTo`. */
 export function membersOn({ disk }: Machine, upTo = Infinity): readonly LogMember[] {
   const { snapshot, entries } = disk.synced;
-  const last = entries.findLast(({ kind, index }) => kind === 'config' && index <= upTo);
-  const members = last === undefined ? snapshot.members : decodeMembers(last.data);
-  return isRefusal(members) ? [] : members;
+  return lastMembers({ snapshot, entries: entries.filter(({ index }) => index <= upTo) });
 }
 
 const viewOf = ({ id, name, disk }: Machine): DiskView => ({ id, name, synced: disk.synced });

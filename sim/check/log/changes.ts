@@ -37,7 +37,7 @@ export function createChangesOracle(report: Report, log: LogOracle): ChangesOrac
 
   return {
     opened(peer, { snapshot, entries }) {
-      peers.set(peer, { configs: [metaOf(snapshot), ...configsIn(entries)], fresh: [] });
+      peers.set(peer, { configs: [metaOf(snapshot), ...configsIn(entries, metaOf(snapshot))], fresh: [] });
     },
     wrote(peer, { truncateAfter, snapshot, entries }) {
       const one = known(peer);
@@ -45,7 +45,7 @@ export function createChangesOracle(report: Report, log: LogOracle): ChangesOrac
       if (truncateAfter !== undefined) {
         one.configs = one.configs.filter(({ index }) => index <= truncateAfter);
       }
-      one.fresh.push(...configsIn(entries));
+      one.fresh.push(...configsIn(entries, one.fresh.at(-1) ?? one.configs.at(-1)));
     },
     after(peer, { role, term, voters, commit }, before) {
       const one = known(peer), { fresh } = one, [first] = fresh;
@@ -83,13 +83,13 @@ const votersOf = (members: readonly LogMember[]): string =>
 const metaOf = ({ index, members }: SnapshotMeta): Membership => ({ index, voters: () => votersOf(members) });
 
 /** They are read only where they are compared: a large world has many, and each peer writes them. */
-function configsIn(entries: readonly Entry[]): Membership[] {
-  return entries.filter(({ kind }) => kind === 'config').map(({ index, data }) => ({
-    index,
-    voters() {
-      const members = decodeMembers(data);
-      assert(!isRefusal(members), `the membership at ${index} can't be read`);
-      return votersOf(members);
-    },
-  }));
+function configsIn(entries: readonly Entry[], before: Membership | undefined): Membership[] {
+  let voters = before?.voters ?? ((): string => '');
+  return entries.filter(({ kind }) => kind === 'config').map(({ index, data }) => {
+    assert(!isRefusal(decodeMembers(data, [])), `the membership at ${index} can't be read`);
+    // An entry that lists only changes leaves the voters as they are.
+    const members = decodeMembers(data);
+    if (!isRefusal(members)) voters = () => votersOf(members);
+    return { index, voters };
+  });
 }

@@ -38,6 +38,7 @@ export function createMembershipOracle(report: Report): MembershipOracle {
   /** `peer/term`: the leader asked it to stand in that term. */
   const asked = new Set<string>();
   const configs: Config[] = [];
+  let committed: readonly LogMember[] = [];
 
   function known(peer: PeerId): Known {
     let found = peers.get(peer);
@@ -101,8 +102,10 @@ export function createMembershipOracle(report: Report): MembershipOracle {
     },
     committed({ kind, index, data }) {
       if (kind !== 'config') return;
-      const members = decodeMembers(data);
-      if (!isRefusal(members)) configs.push({ index, members: textOf(members) });
+      const members = decodeMembers(data, committed);
+      if (isRefusal(members)) return;
+      committed = members;
+      configs.push({ index, members: textOf(members) });
     },
     opened(peer) { peers.delete(peer); },
     after(peer, name, now, termAt) {
