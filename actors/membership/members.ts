@@ -10,7 +10,7 @@ import type { Index, PeerId } from '../../cluster/ids.ts';
 import { createDoor, stepDoor, tokenFromSecret } from '../../cluster/join.ts';
 import type { DoorEffect, DoorEvent, JoinToken } from '../../cluster/join.ts';
 import { objectKey } from '../../cluster/ids.ts';
-import { isQuorate, nextChange, votersFor, withVoter } from '../../cluster/log/voters.ts';
+import { isQuorate, nextChange, shouldHandOver, votersFor, withVoter } from '../../cluster/log/voters.ts';
 import type { CaughtUp } from '../../cluster/log/voters.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
@@ -23,7 +23,7 @@ import { answersTo } from './asking.ts';
 import type { RoleView } from '../replication/consensus.ts';
 import type { Core } from '../core/core.ts';
 import type { Replication } from '../replication/replication.ts';
-import { domainsOf } from '../replication/member-nodes.ts';
+import { domainsOf, natSitesOf } from '../replication/member-nodes.ts';
 import { createWishlist } from './wishlist.ts';
 import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
@@ -101,8 +101,10 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
         return consensus.feed({ type: 'propose-config', members: next });
       }
     }
+    const sites = natSitesOf(core.state, members);
+    if (shouldHandOver(members, live, core.self, sites)) return transfer();
     const next = withoutRolledBack(live)
-      ?? nextChange(members, live, caughtUp, core.self, domainsOf(core.state, members));
+      ?? nextChange(members, live, caughtUp, core.self, domainsOf(core.state, members), sites);
     if (next === null) return raiseLevel();
     const before = new Set(members.filter(({ voter }) => voter).map(({ id }) => id));
     const promoted = next.filter(({ id, voter }) => voter && !before.has(id)).map(({ id }) => id);

@@ -1,7 +1,7 @@
 // Node addresses at which the other members can't reach the node, as `shoal status` lists them.
 
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
-import { internalAddress } from '../../cluster/objects/node-network.ts';
+import { internalAddress, natAddress } from '../../cluster/objects/node-network.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { nodeOf } from './member-nodes.ts';
 
@@ -13,13 +13,14 @@ export function addressProblems(
 ): AddressProblem[] {
   const nodes = members.flatMap(({ name, liveness }) => {
     const node = liveness === 'dead' ? null : nodeOf(state, name), address = node && internalAddress(node);
-    return address === null ? [] : [{ name, address }];
+    return node === null || address === null ? [] : [{ name, address, site: natAddress(node) }];
   });
   // Such a cluster is on one machine.
   if (nodes.every(({ address }) => isLoopback(address))) return [];
   const fix = 'with `--node-ip auto`, or with the address at which the others reach it.';
-  return [...Map.groupBy(nodes, ({ address }) => address)].flatMap(([address, holders]) => {
-    const names = holders.map(({ name }) => name);
+  // Behind different NATs, one private address may occur twice.
+  return [...Map.groupBy(nodes, ({ address, site }) => `${address} ${site}`).values()].flatMap((holders) => {
+    const names = holders.map(({ name }) => name), address = holders[0]?.address ?? '';
     if (isLoopback(address) || address.startsWith('0.')) {
       return names.map((name) => `${name} has the address ${address}, which other machines can't reach. Restart it ${fix}`);
     }

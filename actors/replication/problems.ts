@@ -1,5 +1,6 @@
 // What is wrong with the cluster and what to do about it, as `shoal status` lists it.
 
+import { wellConnected } from '../../cluster/log/connectivity.ts';
 import { domainLabels } from '../../cluster/log/domains.ts';
 import { quorum } from '../../cluster/log/voters.ts';
 import { checksIn, fixes } from '../../cluster/objects/node-checks.ts';
@@ -8,7 +9,8 @@ import type { State } from '../../cluster/state/state.ts';
 import { claimProblems } from './claim-problems.ts';
 import { addressProblems } from './address-problems.ts';
 import { imageProblems } from './image-problems.ts';
-import { domainsOf, nodeOf } from './member-nodes.ts';
+import { domainsOf, natSitesOf, nodeOf } from './member-nodes.ts';
+import { networkProblems } from './network-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
@@ -16,7 +18,7 @@ import type { VolumeProblem } from './volume-problems.ts';
 
 export interface Problem {
   readonly reason: VolumeProblem['reason']
-    | 'NoPodSubnet' | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
+    | 'NoPodSubnet' | 'PodNetwork' | 'TooFewVoters' | 'TooFewMembers' | 'Unreachable' | 'Behind' | 'NotReady' | 'NodeDeleted' | 'DuplicateMember'
     | 'ImageShortOfCopies' | 'QuorumInOneDomain' | 'VolumeOverCapacity' | 'ProcessRuntime' | 'Pressure' | 'BrokenPath' | 'BadAddress' | 'FloatingIP' | 'ClockSkew';
   readonly message: string;
 }
@@ -29,7 +31,8 @@ export function problemsOf(
     ...sorted.flatMap((member) => ofMember(state, member, livenessOf) ?? []),
     ...addressProblems(state, sorted),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
-    ...members.length < 3 ? [tooFew(members.length)] : ofDomains(state, sorted),
+    ...members.length < 3 ? [tooFew(members.length)] : ofVoters(state, sorted) ?? ofDomains(state, sorted),
+    ...networkProblems(state),
     ...subnetProblems(state),
     ...volumeProblems(state),
     ...claimProblems(state),
@@ -81,6 +84,13 @@ function tooFew(count: number): Problem {
   const risk = count === 2 ? ' With two, only the voter is sure to hold every write.' : '';
   const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal join\`.`;
   return { reason: 'TooFewMembers', message };
+}
+
+function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | null {
+  if (wellConnected(members, natSitesOf(state, members)).length >= 3) return null;
+  const message = 'Only one member votes, because members behind different NATs reach each other only through it. '
+    + 'To survive its failure, add a member that all others can connect to.';
+  return [{ reason: 'TooFewVoters', message }];
 }
 
 /** Reports the widest kind of domain of which the cluster has several, if it can't lose one of them. */

@@ -10,6 +10,8 @@
 
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
+import { connectivity, connectivityAmong, wellConnected } from './connectivity.ts';
+import type { NatSites } from './connectivity.ts';
 import { byCrowding, improvesSpread } from './domains.ts';
 import type { Domains } from './domains.ts';
 import { compareIds, sortMembers } from './members.ts';
@@ -20,22 +22,26 @@ export type CaughtUp = ReadonlyMap<PeerId, Index>;
 
 /**
  * The membership to propose next, or null if it is right as it is. `leader` is the peer that asks, which is
- * alive whatever `live` says. It prefers the emptier failure domain, then the more caught up, then the lower id.
+ * alive whatever `live` says. It prefers the better connected, then the emptier failure domain, then the more caught up,
+ * then the lower id. Only the well connected count towards the number of voters.
  */
 export function nextChange(
   members: readonly LogMember[], live: ReadonlySet<PeerId>, caughtUp: CaughtUp, leader: PeerId,
-  domains: Domains = new Map(),
+  domains: Domains = new Map(), sites: NatSites = new Map(),
 ): LogMember[] | null {
   const sorted = sortMembers(members);
   const alive = (member: LogMember): boolean => member.id === leader || live.has(member.id);
   const voters = sorted.filter((each) => each.voter);
   if (!voters.some((each) => each.id === leader)) return null;
-  const wanted = votersFor(sorted.length);
-  const learners = byFitness(sorted.filter((each) => !each.voter && alive(each)), caughtUp);
-  const fit = byCrowding(learners.filter(fitness(sorted, caughtUp)), voters.filter(alive), domains);
+  const eligible = wellConnected(sorted, sites), wanted = votersFor(eligible.length), rank = connectivityAmong(sorted, sites);
+  const byRank = (list: readonly LogMember[]): readonly LogMember[] => list.toSorted((a, b) => rank(a) - rank(b));
+  const learners = byFitness(eligible.filter((each) => !each.voter && alive(each)), caughtUp);
+  const fit = byRank(byCrowding(learners.filter(fitness(sorted, caughtUp)), voters.filter(alive), domains));
   const candidate = fit[0] ?? null;
   const lost = voters.filter((each) => !alive(each));
-  const spare = worst(voters, lost, leader, caughtUp, domains);
+  // The voter to do without: a lost one, else the worst connected, most crowded and least caught up; never the leader.
+  const spare = lost.length > 0 ? byFitness(lost, caughtUp).at(-1) ?? null
+    : byRank(byCrowding(byFitness(voters.filter((each) => each.id !== leader), caughtUp), voters, domains)).at(-1) ?? null;
   const liveVoters = voters.length - lost.length;
   const quorate = (live: number, all: number): boolean => live >= quorum(all);
   const demote = (member: LogMember | null): LogMember[] | null => {
@@ -47,7 +53,7 @@ export function nextChange(
   if (voters.length > wanted) return demote(spare);
   if (candidate !== null && voters.length < wanted) {
     if (voters.length === 1) {
-      const [second] = byCrowding(fit.slice(1), [...voters, candidate], domains);
+      const [second] = byRank(byCrowding(fit.slice(1), [...voters, candidate], domains));
       return second === undefined ? null : withVoter(withVoter(sorted, candidate, true), second, true);
     }
     const odd = voters.length % 2 === 1;
@@ -57,13 +63,22 @@ export function nextChange(
   // First the newcomer, then the lost one goes: it may yet come back with all it had, and the vote that would
   // be missed otherwise may be the next one to be lost for good.
   if (candidate !== null && lost.length > 0) return withVoter(sorted, candidate, true);
-  // One voter too many for a moment: the next step demotes the most crowded.
+  // One voter too many for a moment: the next step demotes the worst connected, or the most crowded.
+  if (candidate !== null && voters.length === wanted && voters.some((each) => rank(each) > rank(candidate))) return withVoter(sorted, candidate, true);
   if (domains.size > 0 && voters.length === wanted) {
-    const better = fit.find((learner) => improvesSpread(learner, voters, leader, domains));
+    const better = fit.find((learner) => rank(learner) === connectivity.reachable && improvesSpread(learner, voters, leader, domains));
     if (better !== undefined) return withVoter(sorted, better, true);
   }
   const even = voters.length % 2 === 0 && voters.length > 2;
   return even && candidate === null ? demote(spare) : null;
+}
+
+/** Whether the leader is the voter to do without. It can't demote itself, so it hands over before any other step. */
+export function shouldHandOver(members: readonly LogMember[], live: ReadonlySet<PeerId>, leader: PeerId, sites: NatSites): boolean {
+  if (!sites.has(leader)) return false;
+  const others = members.filter(({ id, voter }) => voter && id !== leader), rank = connectivityAmong(members, sites);
+  return others.length >= votersFor(wellConnected(members, sites).length)
+    && others.every((each) => live.has(each.id) && rank(each) < rank({ id: leader }));
 }
 
 /** How many of `members` should vote. */
@@ -104,14 +119,6 @@ export function successor(
 ): LogMember | null {
   const sorted = sortMembers(members), learners = sorted.filter((each) => !each.voter && live.has(each.id));
   return byFitness(learners.filter(fitness(sorted, caughtUp)), caughtUp)[0] ?? null;
-}
-
-/** The voter to do without: lost ones before live ones, then the more crowded, then the less caught up; never the leader. */
-function worst(
-  voters: readonly LogMember[], lost: readonly LogMember[], leader: PeerId, caughtUp: CaughtUp, domains: Domains,
-): LogMember | null {
-  if (lost.length > 0) return byFitness(lost, caughtUp).at(-1) ?? null;
-  return byCrowding(byFitness(voters.filter((each) => each.id !== leader), caughtUp), voters, domains).at(-1) ?? null;
 }
 
 function byFitness(members: readonly LogMember[], caughtUp: CaughtUp): LogMember[] {

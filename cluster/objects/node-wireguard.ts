@@ -3,7 +3,8 @@
 
 import { podNetworkLimits } from '../limits/pod-network.ts';
 import { wireguardLimits } from '../limits/wireguard.ts';
-import { withAnnotation } from './node-network.ts';
+import { gatewayOf } from './ipv4.ts';
+import { isBehindNat, withAnnotation } from './node-network.ts';
 import type { Node } from './types.ts';
 
 const annotation = 'shoal.dev/wireguard';
@@ -54,6 +55,11 @@ export function wireguardOf(node: Node): NodeWireguard | null {
   if (text === undefined) return null;
   if (!parsed.has(node)) parsed.set(node, parse(text));
   return parsed.get(node) ?? null;
+}
+
+/** Where other nodes reach the host of a node behind NAT: at its address on the pod network. Null for other nodes. */
+export function addressBehindNat(node: Node): string | null {
+  return isBehindNat(node) && wireguardOf(node)?.problem === null ? gatewayOf(node.spec?.podCIDR ?? '') : null;
 }
 
 function parse(text: string): NodeWireguard | null {

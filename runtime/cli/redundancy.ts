@@ -24,8 +24,8 @@ export async function awaitRedundancy(client: Pick<Client, 'json'>, timeoutMs = 
   }
 }
 
-function possibleWith({ members }: PeerStatus): number {
-  const voters = votersFor(members.length);
+function possibleWith({ members, problems }: PeerStatus): number {
+  const voters = problems?.some(({ reason }) => reason === 'TooFewVoters') ? 1 : votersFor(members.length);
   return voters - quorum(voters);
 }
 

@@ -68,7 +68,7 @@ export const parts = {
   /** The log comes before its key, so that an interrupted erasure never leaves a log that can't be opened. */
   secrets: [
     folder('tls', files('ca.crt', 'ca.key', 'previous.crt', 'cross-signed.crt')),
-    files('kubeconfig'),
+    files('kubeconfig', 'wireguard.key'),
     folder('log(.new|.replaced)?', ...logLayout),
     files('disk.key'),
   ],

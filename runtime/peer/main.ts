@@ -4,6 +4,7 @@
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
 
 import { join } from 'node:path';
+import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
 import type { DiskRecovery, Ports } from '../../cluster/ports.ts';
@@ -70,6 +71,7 @@ export async function startPeer(dir: string, given: Settings,
   const network = await createNetwork({
     dir, listen: [given.listen], deliver: events.deliver,
     advertise: (listening) => advertised(listening, given.hostIP),
+    usesRelays: !isLoopback(given.hostIP), isForwarded: given.hostIPSource === 'external',
     duplicateOf: (original) => peer.stop(`${dir} is a copy of ${given.name}, which is running at ${original}; to add `
       + `this machine as a new member, run \`shoal reset --dir ${dir}\`, then \`shoal join\` with a name of its own`),
   });

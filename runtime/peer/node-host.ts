@@ -52,7 +52,7 @@ export interface NodeHost {
 export async function openNodeHost({ dir, given, peerId, imageStore, deliver, log }: NodeHostOptions): Promise<NodeHost> {
   const warn = atLevel(log, 'warn');
   const flows = createFlowStreams((): ContainersPort => containers);
-  const traffic = await openTraffic(given, peerId, warn);
+  const traffic = await openTraffic(given, peerId, warn, dir);
   const dirs = { dir, settings: given, log: warn }, logDirs = await withRoomAsync(dir, () => openLogDirs(dirs));
   const containers = await withRoomAsync(dir, () => openContainers({
     podNetwork: traffic, endpoint: given.runtimeEndpoint, images: imageStore, podLogs: createPodLogs(logDirs, warn),
@@ -79,9 +79,9 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
     runtime: containers.name, runtimeDir: join(dir, 'runtime'), owner: peerId, nowMs: clock.nowMs,
     deliver, frontRecord: (volume) => frontRecord(dir, volume),
   });
-  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, deliver });
+  const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, addressBehindNat: traffic.addressBehindNat, deliver });
   const paths = createPaths({
-    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge,
+    name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge, trialSite: traffic.trialSite,
     deliver, warn,
   });
   const floatingIp = createFloatingIps({

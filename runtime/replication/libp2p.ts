@@ -1,6 +1,6 @@
 // The network of a real peer: libp2p over TCP, TLS 1.3 with the peers' own keys, yamux, and gossipsub for the
-// commit feed. No other service runs: no discovery, no relay, no identify, no ping. Who is spoken to comes
-// from the log, through `setMembers`; all others meet the door (`libp2p/strangers.ts`).
+// commit feed. No other service runs: no discovery, no identify, no ping; members relay for each other.
+// Who is spoken to comes from the log, through `setMembers`; all others meet the door (`libp2p/strangers.ts`).
 // What always holds: `from` is the identity that the channel proved; events come one at a time and never from
 // inside a call; after `close` nothing is delivered.
 
@@ -13,10 +13,13 @@ import { assert } from '../../cluster/assert.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
+import { relayLimits } from '../../cluster/limits/relay.ts';
 import type { NetworkEvent, NetworkPort, NetworkStats } from '../../cluster/ports.ts';
 import { answerCallBack, callBackProtocol, requestCallBack } from './libp2p/call-back.ts';
 import type { CallBackReply } from './libp2p/call-back.ts';
 import { channel } from './libp2p/channel.ts';
+import type { CircuitComponents } from './libp2p/circuits.ts';
+import { answerObserved, createContactBook, observedProtocol } from './libp2p/contacts.ts';
 import { formatAddress, parseAddress, parseListenAddress, reachable } from './libp2p/addresses.ts';
 import { carriesFeed, createFeed } from './libp2p/feed.ts';
 import type { Feed } from './libp2p/feed.ts';
@@ -27,6 +30,7 @@ import { loadIdentity } from './libp2p/identity.ts';
 import type { PrivateKey } from './libp2p/identity.ts';
 import { createMembers, hangUp, idOf, peerProtocol, streamsPerProtocol } from './libp2p/members.ts';
 import type { Members } from './libp2p/members.ts';
+import { createRelays } from './libp2p/relays.ts';
 import { createStrangers, joinProtocol } from './libp2p/strangers.ts';
 import type { Strangers } from './libp2p/strangers.ts';
 import { transport } from './libp2p/transport.ts';
@@ -42,6 +46,10 @@ export interface NetworkOptions {
   readonly announce?: readonly string[];
   /** Chooses and orders the addresses to advertise, among those that it listens at. */
   advertise?(listening: readonly string[]): readonly string[];
+  /** Whether to reach members through others where a direct connection fails, and to relay for them. */
+  readonly usesRelays?: boolean;
+  /** A router forwards this peer's ports, so it doesn't count as behind NAT. */
+  readonly isForwarded?: boolean;
   deliver(event: NetworkEvent): void;
   /** A member has refused this process, because an older one at that address has the same identity. */
   duplicateOf?(address: string): void;
@@ -77,8 +85,13 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
 
   const parts: { node?: Libp2p; feed?: Feed; listeners?: Listeners } = {};
   const node = (): Libp2p => present(parts.node);
-  const members = createMembers({
-    self, counters, node,
+  let circuitComponents: CircuitComponents | undefined;
+  const relays = createRelays({
+    node, components: () => present(circuitComponents), isMember: (peer) => members.has(peer), isVoter: (peer) => members.isVoter(peer),
+  });
+  const book = createContactBook(({ remotePeer }) => members.has(remotePeer), options.isForwarded === true);
+  const members: Members = createMembers({
+    self, counters, node, relays: options.usesRelays ? relays : undefined, isBehindNat: book.isBehindNat,
     onFrame: (from, frame) => deliver({ type: 'message', from, frame }),
     onOpen: (connection) => parts.feed?.connected(connection),
     onDisconnected: (peer) => tell({ type: 'disconnected', peer }),
@@ -123,6 +136,10 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     ...settings(key, options.listen), start: false,
     connectionGater: gater(members, strangers, handshakes),
     services: {
+      circuits(components: CircuitComponents) {
+        circuitComponents = components;
+        return {};
+      },
       feed: (components: Components) => parts.feed = createFeed({
         components: listening(components), counters, accepts,
         onFrame: (frame) => deliver({ type: 'feed', frame }),
@@ -133,6 +150,9 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     if (await accepts(stream, connection)) members.streamOpened(stream, connection);
   }, streamsPerProtocol);
   await node().handle(callBackProtocol, answerCallBack);
+  await node().handle(observedProtocol, answerObserved, streamsPerProtocol);
+  if (options.usesRelays) await relays.listen();
+  node().addEventListener('connection:open', ({ detail }) => book.connectionOpened(detail));
   await node().handle(instanceProtocol, async (stream, connection) => {
     if (requireMember(stream, connection)) await instances.answer(stream);
   });
@@ -151,7 +171,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   tending.unref();
   return {
     self, peerId: self,
-    addresses,
+    addresses, contacts: book.contacts,
     duplicates: instances.duplicates,
     setMembers(list) {
       members.set(list);
@@ -190,13 +210,16 @@ function present<T>(value: T | undefined): T {
 const openConnections = (node: Libp2p, peer: RemotePeer): Connection[] =>
   node.getConnections(peer).filter(({ status }) => status === 'open');
 
+/** A few for each protocol, and the circuits of a relay. */
+const streamsMax = 16 + 2 * relayLimits.circuitsPerConnectionMax;
+
 function settings(privateKey: PrivateKey, listen: readonly string[]): Libp2pOptions {
   return {
     privateKey,
     addresses: { listen: listen.map((text) => parseListenAddress(text).toString()) },
     transports: [transport()],
     connectionEncrypters: [channel()],
-    streamMuxers: [yamux({ maxInboundStreams: 16, maxOutboundStreams: 16 })],
+    streamMuxers: [yamux({ maxInboundStreams: streamsMax, maxOutboundStreams: streamsMax })],
     // Links find out for themselves, by the frames they carry, whether a connection is alive.
     connectionMonitor: { enabled: false },
     connectionManager: {

@@ -16,7 +16,7 @@ function clusterTest(name, body) {
   register(name, async () => {
     if (failed) throw new Error('not run, because an earlier test failed');
     failed = true;
-    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1], inMemory: true }));
+    const cluster = await (started ??= startHostCluster({ lans: [0, 0, 1], inMemory: true, flags: ['--pod-network', 'auto'] }));
     const startMs = performance.now();
     try {
       await body(cluster);

@@ -5,7 +5,7 @@
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { zoneLabel } from '../../../cluster/objects/node-network.ts';
+import { isBehindNat, zoneLabel } from '../../../cluster/objects/node-network.ts';
 import {
   createOp, deleteOp, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../cluster/objects/objects.ts';
@@ -109,7 +109,9 @@ const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceN
 
 /** The oldest ready nodes of each zone in turn, so that a join rarely changes them and no zone's loss takes them all. */
 function listedNodes(state: State): readonly Node[] {
-  const ready = list<Node>(state, resources.nodes).filter((node) => serverOf(node) !== null);
+  const all = list<Node>(state, resources.nodes).filter((node) => serverOf(node) !== null);
+  // The address of a node behind NAT may mean another host at another site.
+  const ready = all.every(isBehindNat) ? all : all.filter((node) => !isBehindNat(node));
   if (ready.length <= podNetworkLimits.apiEndpointsMax) return ready;
   const born = ({ metadata }: Node): string => metadata.creationTimestamp ?? '';
   const byAge = ready.sort((a, b) => Number(born(a) > born(b)) - Number(born(a) < born(b)));

@@ -49,4 +49,4 @@ export async function requestCallBack(connection: Connection, port: number): Pro
   return typeof seenAs === 'string' && isIPv4(seenAs) ? { seenAs, isDirect: isDirect === true } : null;
 }
 
-const remoteHost = ({ remoteAddr }: Connection): string => hostOf(formatAddress(remoteAddr)).replace(/^::ffff:/, '');
+export const remoteHost = ({ remoteAddr }: Connection): string => hostOf(formatAddress(remoteAddr)).replace(/^::ffff:/, '');

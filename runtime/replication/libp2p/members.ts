@@ -14,8 +14,11 @@ import { limits } from '../../../cluster/limits.ts';
 import { connectionLimits } from '../../../cluster/limits/connections.ts';
 import type { NetworkMember } from '../../../cluster/ports.ts';
 import { parseAddress } from './addresses.ts';
+import { createDialler } from './dialler.ts';
+import type { Dialler } from './dialler.ts';
 import { createLink } from './link.ts';
 import type { Link } from './link.ts';
+import type { Relays } from './relays.ts';
 import type { Connection, NetworkCounters, RemotePeer, Stream } from './types.ts';
 
 export const peerProtocol = '/shoal/peer/1';
@@ -26,6 +29,9 @@ export const streamsPerProtocol = { maxInboundStreams: 2, maxOutboundStreams: 2 
 export interface MembersOptions {
   readonly self: PeerId;
   readonly counters: NetworkCounters;
+  readonly relays?: Pick<Relays, 'dial'> | undefined;
+  /** Nobody can call such a peer, so it keeps links to the voters, who then relay to it. */
+  isBehindNat?(): boolean;
   node(): Libp2p;
   onFrame(from: PeerId, frame: Uint8Array): void;
   /** The member lets us in on this connection. */
@@ -35,6 +41,7 @@ export interface MembersOptions {
 
 export interface Members {
   has(peer: RemotePeer): boolean;
+  isVoter(peer: RemotePeer): boolean;
   set(members: readonly NetworkMember[]): void;
   send(to: PeerId, frame: Uint8Array): void;
   connectionOpened(connection: Connection): void;
@@ -49,6 +56,8 @@ interface Member {
   readonly remote: RemotePeer;
   addresses: readonly string[];
   readonly link: Link;
+  readonly dialler: Dialler;
+  voter: boolean;
   /** Part of the mesh that is kept up, sent to or not. */
   kept: boolean;
   /** Never closed for being idle: it is a voter, or one of the two ends keeps the link. */
@@ -86,8 +95,10 @@ export function createMembers(options: MembersOptions): Members {
         }
       },
     });
+    const { relays } = options;
+    const dialler = createDialler({ direct: () => dial(member), relayed: relays && ((attempt) => relays.dial(member.remote, attempt)), hangUp });
     const member: Member = {
-      id, link, remote: peerIdFromString(id), addresses: [], kept: false, connecting: false,
+      id, link, dialler, voter: false, remote: peerIdFromString(id), addresses: [], kept: false, connecting: false,
       backoffMs: 0, retryAtMs: 0, idleTicks: 0, pinned: false, queuedAtMs: 0,
     };
     members.set(id, member);
@@ -115,7 +126,7 @@ export function createMembers(options: MembersOptions): Members {
         await new Promise((done) => { setTimeout(done, limits.dialYieldMs).unref(); });
       }
       if (closed || members.get(member.id) !== member || member.link.isOpen()) return true;
-      const [connection = await dial(member)] = connectionsOf(member);
+      const [connection = await member.dialler.dial()] = connectionsOf(member).sort((a, b) => Number(b.direct) - Number(a.direct));
       await openStream(member, connection);
       return true;
     } catch (error) {
@@ -145,6 +156,7 @@ export function createMembers(options: MembersOptions): Members {
   function attach(member: Member, stream: Stream, connection: Connection): void {
     member.idleTicks = 0;
     member.link.attach(stream);
+    member.dialler.connected(connection);
     options.onOpen(connection);
   }
   /** The member may only be busy, so frames keep waiting for a while. Jitter keeps a crowd from returning at once. */
@@ -172,6 +184,7 @@ export function createMembers(options: MembersOptions): Members {
   }
   return {
     has: (peer) => members.has(peer.toString()),
+    isVoter: (peer) => members.get(peer.toString())?.voter === true,
     set(list) {
       const others = list.filter(({ id }) => id !== options.self);
       const wanted = new Map(others.map((member) => [member.id, member]));
@@ -182,6 +195,7 @@ export function createMembers(options: MembersOptions): Members {
         const member = members.get(entry.id);
         if (member === undefined) continue;
         member.addresses = entry.addresses;
+        member.voter = entry.voter === true;
         member.kept = kept.has(entry.id);
         member.pinned = member.kept || keeping.has(entry.id) || entry.voter === true;
         if (member.kept) ensure(member);
@@ -214,10 +228,13 @@ export function createMembers(options: MembersOptions): Members {
       if (member !== undefined) attach(member, stream, connection);
     },
     tend() {
+      const keepsVoters = options.isBehindNat?.() === true;
       for (const member of members.values()) {
+        const open = connectionsOf(member);
         member.idleTicks += 1;
         member.link.tend();
-        if (member.kept || member.link.queued > 0 || connectionsOf(member).length > 0) ensure(member);
+        member.dialler.tend(open);
+        if (member.kept || (keepsVoters && member.voter) || member.link.queued > 0 || open.length > 0) ensure(member);
       }
       prune();
     },

@@ -10,12 +10,13 @@ import type { Subnet } from '../../../../cluster/objects/ipv4.ts';
 import {
   defaultNetworkConfig, networkConfigKey, networkConfigObject, parseClusterCidrs, parseNetworkConfig,
 } from '../../../../cluster/objects/network-config.ts';
-import { lacksSubnetTaint, owningPeer, podSubnet } from '../../../../cluster/objects/node-network.ts';
+import type { NetworkBackend } from '../../../../cluster/objects/network-config.ts';
+import { lacksSubnetTaint, owningPeer, podSubnet, runsProcesses } from '../../../../cluster/objects/node-network.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
-import { subnetShortage } from '../../../../cluster/state/network-settings.ts';
+import { backendOf, subnetShortage } from '../../../../cluster/state/network-settings.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -45,7 +46,7 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
   const config = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey));
   const nodes = list<Node>(state, resources.nodes);
   const taken = nodes.flatMap((node) => podSubnet(node) ?? []);
-  if (config === null) return restoreConfig(nodes, context);
+  if (config === null) return restoreConfig(nodes, backendOf(state), context);
   const ranges = parseClusterCidrs(config.clusterCIDR, contentsOf(state).serviceCidr);
   const free = freeSubnets(typeof ranges === 'string' ? [] : ranges, taken);
   const waiting = nodes.filter(needsSubnet).sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
@@ -73,8 +74,7 @@ const hasStaleTaint = (node: Node): boolean => isTainted(node) && !needsSubnet(n
 
 /** Host processes need no subnet. A leader of an earlier release would never remove the taint. */
 function needsTaint(state: State, node: Node): boolean {
-  const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
-  return !runsProcesses && !isTainted(node) && levelOf(state) >= featureLevels.nodeHealth;
+  return !runsProcesses(node) && !isTainted(node) && levelOf(state) >= featureLevels.nodeHealth;
 }
 
 function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullable<Node['spec']> {
@@ -83,11 +83,11 @@ function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullabl
 }
 
 /** Someone deleted the settings of a working pod network. Without them, new nodes would get no subnet. */
-function restoreConfig(nodes: readonly Node[], { newUid, nowWallMs }: ReconcileContext): Reconciliation {
+function restoreConfig(nodes: readonly Node[], backend: NetworkBackend, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
   const [subnet] = nodes.filter((node) => owningPeer(node) !== null).flatMap((node) => podSubnet(node) ?? []);
   if (subnet === undefined) return nothing;
   const clusterCIDR = formatSubnet(subnetAround(subnet.base, 16));
-  const { resource, object } = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR });
+  const { resource, object } = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR, backend });
   return { steps: [{ ops: [createOp(resource, newborn(object, { uid: newUid(), nowWallMs }))] }] };
 }
 

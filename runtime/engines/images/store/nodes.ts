@@ -6,6 +6,7 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { textAt } from '../../../../cluster/objects/fields.ts';
 import { internalAddress } from '../../../../cluster/objects/node-network.ts';
+import { addressBehindNat } from '../../../../cluster/objects/node-wireguard.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { credentialsHeader, imageApi } from '../../../../cluster/protocol/image-store.ts';
@@ -33,11 +34,13 @@ const answerBytesMax = 64 * 1024;
 export function nodeClient(state: () => State, identity: () => NodeIdentity): AskNode {
   return async (name, { path, credentials = [], silenceMs, signal }) => {
     const node = get<Node>(state(), objectKey(resources.nodes, '', name));
-    const host = node && internalAddress(node), port = node?.metadata.annotations?.['shoal.dev/api-port'];
+    const inside = node && addressBehindNat(node), host = inside ?? (node && internalAddress(node));
+    const port = node?.metadata.annotations?.['shoal.dev/api-port'];
     if (host === null || port === undefined) throw new Error('it is no longer a node');
     const headers = credentials.length === 0 ? {} : { [credentialsHeader]: credentials.join() };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const outgoing = request({ host, port, path: imageApi + path, headers, signal, agent: false, ...identity() }, resolve);
+      // Its certificate has its name, but not its address on the pod network.
+      const outgoing = request({ host, port, ...inside && { servername: name }, path: imageApi + path, headers, signal, agent: false, ...identity() }, resolve);
       const giveUp = (ms: number): NodeJS.Timeout => setTimeout(() => outgoing.destroy(new Error(`${host}:${port} does not answer`)), ms);
       const connecting = giveUp(imageStoreLimits.connectMs), answering = giveUp(silenceMs);
       outgoing.on('socket', (socket) => socket.once('connect', () => clearTimeout(connecting)));
