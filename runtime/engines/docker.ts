@@ -166,7 +166,9 @@ async function createContainer({ docker, owner, messages, pulled, images }: Mach
   ]];
   const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, local.name)]);
   const { user, ...confined } = await confinement(docker, { ...spec, image: local.name });
-  const sandbox = spec.usesSandboxHandler ? await docker.getContainer(spec.sandbox).inspect() : null;
+  const sandbox = spec.usesSandboxHandler || spec.attempt > 0 ? await docker.getContainer(spec.sandbox).inspect() : null;
+  // Docker would create a container that can never start, and that would count as one more restart.
+  if (sandbox?.State.Running === false) throw new Error(`sandbox ${spec.sandbox} is not running`);
   pulled.used(spec.image);
   const container = await createOrAdopt(docker, {
     name,
@@ -195,7 +197,7 @@ async function createContainer({ docker, owner, messages, pulled, images }: Mach
         ({ PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions })),
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
-      Runtime: sandbox?.HostConfig.Runtime, PidsLimit: spec.pidsLimit,
+      Runtime: spec.usesSandboxHandler ? sandbox?.HostConfig.Runtime : undefined, PidsLimit: spec.pidsLimit,
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },
     },

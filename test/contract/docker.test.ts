@@ -68,6 +68,13 @@ onDockerOnly('CPU and memory limits reach the engine', async (harness) => {
   assert.equal([unlimited.CpuShares, unlimited.CpuQuota, unlimited.Memory], [2, 0, 0]);
 });
 
+onDockerOnly('a restart is refused in a sandbox that died with the engine, so it is not counted twice', async (harness) => {
+  const container = { ...nothing, ...await makePod(harness), attempt: 1 };
+  await docker.getContainer(container.sandbox).stop({ t: 0 });
+  assert.match((await harness.fails({ call: 'create-container', container })).message, 'is not running');
+  assert.is((await containersOf(docker, harness.owner)).length, 1);
+});
+
 onDockerOnly('a privileged container is created as such', async (harness) => {
   // Not started: the machine that runs the tests may itself have less than a privileged container wants.
   const container = { ...nothing, ...await makePod(harness), security: { privileged: true } as const };
