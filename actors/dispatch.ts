@@ -17,6 +17,9 @@ import type { Membership } from './membership/membership.ts';
 import type { CatchUp } from './replication/catch-up.ts';
 import type { Replication } from './replication/replication.ts';
 import type { ApiServer } from './serving/api-server.ts';
+import type { WorkerServer } from './worker-serving/server.ts';
+import { isWorkerFrame } from '../cluster/wire/workers.ts';
+import type { StreamMessage } from '../cluster/workers/relay.ts';
 
 export interface Recipients {
   readonly timers: Timers;
@@ -26,13 +29,14 @@ export interface Recipients {
   readonly api: ApiServer;
   readonly agents: Agents;
   readonly health?: Pick<Health, 'disk'>;
+  readonly workers?: Pick<WorkerServer, 'frame' | 'disconnected'>;
   readonly runtime: RuntimeCalls;
   readonly host: HostCalls;
   readonly callouts: Callouts;
 }
 
 export function createDispatcher(core: Core, recipients: Recipients): (event: PeerEvent) => void {
-  const { timers, replication, catchUp, membership, api, agents, health, runtime, host, callouts } = recipients;
+  const { timers, replication, catchUp, membership, api, agents, health, workers, runtime, host, callouts } = recipients;
 
   function dispatch(event: PeerEvent): void {
     switch (event.type) {
@@ -47,12 +51,14 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
         return catchUp.persisted();
 
       case 'message': return memberFrame(event.from, event.frame);
+      case 'worker-message': return workers?.frame('worker', event.from, event.frame);
       case 'feed': return feedFrame(event.frame);
       case 'join-message': return joinFrame(event.from, event.frame);
       case 'dialled': return membership.dialled(event.address, event.peer, event.error);
       case 'disconnected':
         membership.disconnected(event.peer);
         replication.disconnected(event.peer);
+        workers?.disconnected(event.peer);
         return api.disconnected(event.peer);
 
       case 'request': case 'request-closed': case 'request-drained':
@@ -80,6 +86,7 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
   }
 
   function memberFrame(from: PeerId, frame: Uint8Array): void {
+    if (isWorkerFrame(frame) && membership.has(from)) return workers?.frame('member', from, frame);
     const message = core.once.frame(frame, () => decodeMessage(frame));
     if (isRefusal(message)) return core.trace('wire', 'refused', { from, why: message.refused });
     if (membership.has(from)) {
@@ -97,15 +104,8 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
       case 'log': case 'gossip': case 'repair': case 'forward': case 'not-appended': case 'read': case 'read-reply':
         return replication.message(from, message);
       case 'admit': case 'remove': case 'level-ask': case 'level-reply': return membership.message(from, message);
-      case 'logs-open': case 'logs-chunk': case 'logs-credit': case 'logs-end': case 'logs-close':
-        return api.logs.message(from, message);
-      case 'flow-open': case 'flow-input': case 'flow-output': case 'flow-credit': case 'flow-close':
-        return api.flows.message(from, message);
-      case 'actors-ask': case 'actors-reply': return api.actors.message(from, message);
-      case 'page-ask': case 'page-reply': return api.pages.message(from, message);
-      case 'usage-ask': case 'usage-reply': return api.usages.message(from, message);
       case 'join': return core.trace('wire', 'misplaced', { from });
-      default: return unreachable(message);
+      default: return routeStream(api, from, message);
     }
   }
 
@@ -116,10 +116,24 @@ export function createDispatcher(core: Core, recipients: Recipients): (event: Pe
   }
 
   function joinFrame(from: PeerId, frame: Uint8Array): void {
+    if (isWorkerFrame(frame)) return workers?.frame('door', from, frame);
     const decoded = decodeMessage(frame);
     if (isRefusal(decoded) || decoded.kind !== 'join') core.trace('wire', 'refused', { from, why: 'not a join' });
     else membership.joinMessage(from, decoded.message);
   }
 
   return dispatch;
+}
+
+export function routeStream(api: ApiServer, from: PeerId, message: StreamMessage): void {
+  switch (message.kind) {
+    case 'logs-open': case 'logs-chunk': case 'logs-credit': case 'logs-end': case 'logs-close':
+      return api.logs.message(from, message);
+    case 'flow-open': case 'flow-input': case 'flow-output': case 'flow-credit': case 'flow-close':
+      return api.flows.message(from, message);
+    case 'actors-ask': case 'actors-reply': return api.actors.message(from, message);
+    case 'page-ask': case 'page-reply': return api.pages.message(from, message);
+    case 'usage-ask': case 'usage-reply': return api.usages.message(from, message);
+    default: return unreachable(message);
+  }
 }

@@ -8,6 +8,7 @@ import type { Core } from './core/core.ts';
 import type { Membership } from './membership/membership.ts';
 import type { Replication } from './replication/replication.ts';
 import type { ActorClock, HostServices, PeerServices } from './services.ts';
+import type { WorkerServer } from './worker-serving/server.ts';
 
 export interface ServiceSources {
   readonly replication: Pick<Replication, 'commands' | 'gossip' | 'isFlapping'>;
@@ -16,6 +17,7 @@ export interface ServiceSources {
   readonly host: HostServices;
   readonly callouts: Callouts;
   readonly usage: NonNullable<PeerServices['usage']>;
+  readonly workers?: Pick<WorkerServer, 'liveness'>;
   isStale(): boolean;
 }
 
@@ -39,7 +41,7 @@ export function createServices(core: Core, clock: ActorClock, sources: ServiceSo
     runtime: runtime.call, cancelRuntime: (call) => runtime.cancel?.(call),
     usage: sources.usage,
     traffic: (routes) => core.ports.traffic.apply(routes),
-    liveness: (peer) => ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
+    liveness: (peer) => sources.workers?.liveness(peer) ?? ({ ...replication.gossip.liveness(peer), stranger: !membership.has(peer) }),
     ping: replication.gossip.ask,
     isFlapping: replication.isFlapping,
     trace: core.trace,

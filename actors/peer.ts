@@ -14,9 +14,10 @@ import { createCallouts } from './core/callouts.ts';
 import { createCore, releaseOf } from './core/core.ts';
 import type { PeerConfig } from './core/core.ts';
 import { incarnationAfter, recoveredState, storedLevelMismatch } from './core/restart.ts';
-import { createDispatcher } from './dispatch.ts';
+import { createDispatcher, routeStream } from './dispatch.ts';
 import { createHealth } from './health/health.ts';
 import { createLeadership } from './leader/leadership.ts';
+import { toldReason } from './membership/departures.ts';
 import { createFounding } from './membership/founding.ts';
 import { createMembership } from './membership/membership.ts';
 import type { Membership } from './membership/membership.ts';
@@ -29,9 +30,10 @@ import type { Replication } from './replication/replication.ts';
 import type { PeerStatus } from './replication/status.ts';
 import { startRoot } from './root.ts';
 import { createApiServer } from './serving/api-server.ts';
+import { createWorkerServer } from './worker-serving/server.ts';
+import type { WorkerServer } from './worker-serving/server.ts';
 
-/** Why a peer stops that was told to. */
-export const toldReason = 'it was told to stop';
+export { toldReason };
 
 export type Lifecycle =
   | { readonly type: 'joining'; readonly address: string }
@@ -76,6 +78,7 @@ export function createPeer(
   const replication: Replication = createReplication(core, recovery, {
     membership: () => membership.listener,
     applied(applied) {
+      workers.applied(applied);
       api.applied(applied);
       agents.applied(applied);
       leadership.applied(applied);
@@ -85,12 +88,14 @@ export function createPeer(
       api.replaced();
       // Only a peer that no longer leads installs a snapshot.
       leadership.lead(null);
+      workers.replaced(changes);
       agents.replaced(changes);
     },
     leading: (term) => leadership.lead(term),
     liveness,
     heartbeat(peer) {
       health.heartbeat(peer);
+      workers.memberChanged(peer);
       agents.floatingIps.heartbeat(peer);
       leadership.liveness(peer);
     },
@@ -115,9 +120,21 @@ export function createPeer(
     gone: liveness,
     stop,
   });
+  const workers: WorkerServer = createWorkerServer(core, {
+    members: membership.reachable, isMember: membership.has, liveness: replication.gossip.liveness,
+    isCurrent: () => phaseNow() === 'running' && !replication.progress.isLost(),
+    leads: () => replication.log.describe().ready,
+    fresh: (done) => replication.reads.read((result) => done(result === 'fresh')),
+    submit: (ops, done) => replication.commands.submit(ops, null, done),
+  }, {
+    liveness: (peer) => core.defer(() => liveness(peer)),
+    disconnected: (peer) => api.disconnected(peer),
+    message: (from, message) => routeStream(api, from, message),
+  });
+  core.relay = workers.relay;
   const calls = { runtime: createRuntimeCalls(core), host: createHostCalls(core), callouts: createCallouts(core) };
   const services = createServices(core, timers.actorClock, {
-    replication, membership, ...calls, isStale: () => phaseNow() !== 'running',
+    replication, membership, workers, ...calls, isStale: () => phaseNow() !== 'running',
     usage: (wanted, done): void => api.usages.find(wanted, done),
   });
   const founding = createFounding(core, services);
@@ -130,7 +147,7 @@ export function createPeer(
   const api = createApiServer(core, {
     replication, membership, kubelet: agents.kubelet, callouts: calls.callouts, phase: phaseNow,
     runtimeMetrics: calls.runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
-    findings: health.findings,
+    findings: health.findings, worker: workers.get, liveness: services.liveness,
   });
   const catchUp = createCatchUp(core, replication, {
     isolated() {
@@ -145,9 +162,10 @@ export function createPeer(
     },
     durable: () => lifecycle({ type: 'durable' }),
   });
-  const dispatch = createDispatcher(core, { timers, replication, catchUp, membership, api, agents, health, ...calls });
+  const dispatch = createDispatcher(core, { timers, replication, catchUp, membership, api, agents, health, workers, ...calls });
 
   function liveness(peer: PeerId): void {
+    workers.memberChanged(peer);
     agents.liveness(peer);
     leadership.liveness(peer);
   }
@@ -165,6 +183,7 @@ export function createPeer(
     if (isMember) advance('member');
     else if (config.join !== null) lifecycle({ type: 'joining', address: config.join.address });
     else return stop('this peer is not a member of a cluster; use `shoal join`');
+    workers.start();
     replication.start();
     health.start();
     if (isMember) catchUp.start();

@@ -14,6 +14,7 @@ import type { RuntimeUsage, UsageFound, UsageWanted } from '../cluster/usage.ts'
 import type { Callouts } from './core/callouts.ts';
 import type { ActorClock, NodeCapacity } from './core/core.ts';
 import type { KubeletSettings } from './core/kubelet-settings.ts';
+import type { IssuedToken, TokenRequest } from '../cluster/protocol/workers.ts';
 
 export type { ActorClock, NodeCapacity };
 
@@ -49,8 +50,16 @@ export interface HostServices {
   ): string;
 }
 
+/** How a worker, which has no signing key, gets ServiceAccount tokens. */
+export interface SignedTokens {
+  held(request: TokenRequest): IssuedToken | undefined;
+  /** Asks a member, unless that is under way. The token comes with the concern `tokenKeys`. Returns why the last try failed. */
+  request(request: TokenRequest): string | null;
+}
+
 export interface PeerServices {
   readonly self: {
+    readonly isWorker?: true;
     readonly id: PeerId; readonly name: NodeName; readonly hostIP: string; readonly version: string;
     readonly capacity: NodeCapacity;
     readonly kubelet?: KubeletSettings | undefined;
@@ -77,6 +86,8 @@ export interface PeerServices {
   runtime(call: RuntimeCall, done: (result: RuntimeResult) => void): void;
   /** Gives up a call that was passed to `runtime`, and aborts it if it is a pull. Its `done` is not called. */
   cancelRuntime?(call: RuntimeCall): void;
+  /** Only on a worker. */
+  readonly signedTokens?: SignedTokens;
   traffic(routes: readonly Route[]): void;
   /** The optional ports to this node's operating system. */
   readonly host?: HostServices;
@@ -84,7 +95,7 @@ export interface PeerServices {
   usage?(wanted: UsageWanted, done: (found: UsageFound) => void): void;
   /** Calls to webhooks and aggregated APIs; left out where nobody is called. */
   readonly callouts?: Pick<Callouts, 'ask' | 'close'>;
-  /** What gossip knows of a member; a `stranger` is none by the log: it was taken out, or never let in. */
+  /** What is known of a member or worker; a `stranger` is neither by the log: it was taken out, or never let in. */
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null;
     readonly stranger?: boolean };
   /** Pings a member out of turn, which gives it this peer's latest heartbeat. */

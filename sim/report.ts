@@ -10,6 +10,7 @@ import { noteText } from './ports/trace.ts';
 import type { Note } from './ports/trace.ts';
 import type { RunResult } from './run.ts';
 import type { EventLine } from './world/world.ts';
+import { decodeWorkerMessage, isWorkerFrame } from '../cluster/wire/workers.ts';
 
 /** The faults of a plan, one a line, in order of time. */
 export function planText(plan: FaultPlan): string {
@@ -110,7 +111,7 @@ export function noteLine(note: Note): string {
 export function fieldsText(event: PeerEvent): string {
   switch (event.type) {
     case 'timer': return event.key;
-    case 'message': case 'join-message': return `from ${event.from} ${messageText(event.frame)}`;
+    case 'message': case 'join-message': case 'worker-message': return `from ${event.from} ${messageText(event.frame)}`;
     case 'feed': {
       const batch = decodeFeed(event.frame);
       return isRefusal(batch) ? batch.refused
@@ -151,13 +152,13 @@ export function fieldsText(event: PeerEvent): string {
 }
 
 function messageText(frame: Uint8Array): string {
-  const message = decodeMessage(frame);
+  const message = isWorkerFrame(frame) ? decodeWorkerMessage(frame) : decodeMessage(frame);
   if (isRefusal(message)) return message.refused;
   const inner = 'message' in message ? message.message : message;
   const words = Object.entries(inner).filter(([, value]) => typeof value !== 'object' || value === null)
     .map(([name, value]) => `${name}=${value}`);
   const entries = 'entries' in inner ? ` entries=${inner.entries.length}` : '';
-  return `${message.kind} ${words.join(' ')}${entries}`;
+  return `${'kind' in message ? message.kind : 'worker'} ${words.join(' ')}${entries}`;
 }
 
 /** The verdict, its last line the hash. `elapsedMs`: real time. `again`: the command that runs it again. */

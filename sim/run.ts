@@ -192,6 +192,7 @@ export function viewOf({ machines, checker: { history, containers } }: World): C
   return {
     history, containers, lost: machines.filter(({ lost }) => lost).map(({ name }) => name),
     leaderWallMs: machines.find(({ life }) => life?.peer.log().role === 'leader')?.life?.clock.wallMs(),
+    workers: new Set(machines.filter(({ isWorker }) => isWorker).map(({ name }) => name)),
     machines: machines.filter(({ lost }) => !lost).map(({ name, address, hostIP, life, traffic, host }) => {
       const caughtUp = life !== null && life.peer.phase() === 'running';
       return {

@@ -28,7 +28,7 @@ export interface Agents {
   start(): void;
   /** Starts the agents, or tells them that the state they started on is now current. */
   caughtUp(): void;
-  applied(applied: readonly Applied[]): void;
+  applied(applied: readonly Pick<Applied, 'changes' | 'concerns'>[]): void;
   /** A snapshot replaced the state; `changes` lead from the old state to the new one. */
   replaced(changes: readonly Change[]): void;
   liveness(peer: PeerId): void;

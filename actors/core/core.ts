@@ -20,6 +20,8 @@ import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { Family } from '../../cluster/metrics.ts';
 import type { KubeletSettings } from './kubelet-settings.ts';
+import type { WorkerRecord } from '../../cluster/objects/workers.ts';
+import type { CertificateResult } from '../../cluster/protocol/workers.ts';
 
 export type StaleReads = 'admins' | 'none';
 
@@ -38,7 +40,11 @@ export interface PeerConfig {
   readonly kubelet?: KubeletSettings;
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** How to get in, for a peer whose disk knows no cluster: through which door, with which token. */
-  readonly join: { readonly address: string; readonly token: string } | null;
+  readonly join: { readonly address: string; readonly token: string; readonly alternates?: readonly string[] } | null;
+  /** On a member: signs a certificate for a worker that it serves. `request` is untrusted. */
+  readonly issueWorkerCertificate?: (
+    state: State, worker: WorkerRecord, request: string, issuance: { readonly nowWallMs: number; readonly seed: string },
+  ) => CertificateResult;
   /** Addresses at which to look for members that are not where the log says. */
   readonly peers?: readonly string[];
   /** Why this host can't serve pods right now, or null. It makes the node NotReady. */
@@ -117,6 +123,8 @@ export interface Core {
   /** This peer's running root actors, for inspection. */
   readonly actors?: ReadonlySet<AnyActorRef> | undefined;
   state: State;
+  /** Takes frames for peers that the network doesn't reach directly. Returns false for all others. */
+  relay?: (to: PeerId, frame: Uint8Array) => boolean;
   /** Runs after the current event, before the next. */
   defer(work: () => void): void;
   arm(key: string, ms: number, work: () => void): void;

@@ -5,12 +5,12 @@ import type { JoinMessage, PeerMessage } from '../../cluster/messages.ts';
 import { encodeMessage } from '../../cluster/wire.ts';
 import type { Core } from './core.ts';
 
-/** Sends to a member. */
-export function senderOf({ once, ports }: Core): (to: PeerId, message: PeerMessage) => void {
+/** Sends to a member, or through one to or from a worker. */
+export function senderOf(core: Core): (to: PeerId, message: PeerMessage) => void {
   return (to, message) => {
     const frame = encodeMessage(message);
-    once.wrote(frame, message);
-    ports.network.send(to, frame);
+    core.once.wrote(frame, message);
+    if (core.relay?.(to, frame) !== true) core.ports.network.send(to, frame);
   };
 }
 

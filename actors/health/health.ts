@@ -27,7 +27,8 @@ export interface Health {
 }
 
 export interface HealthSources {
-  readonly replication: Pick<Replication, 'progress' | 'gossip'>;
+  /** A worker follows no log, so it has no `progress`. */
+  readonly replication: Partial<Pick<Replication, 'progress'>> & { readonly gossip: Pick<Replication['gossip'], 'liveness' | 'beatNow'> };
   readonly agents: Pick<Agents, 'kubelet' | 'findings' | 'liveness'>;
   readonly runtime: Pick<RuntimeCalls, 'call' | 'answers'>;
 }
@@ -43,13 +44,13 @@ export function createHealth(core: Core, { replication, agents, runtime }: Healt
     core.arm('health', healthLimits.tickMs, tick);
     disk.tick();
     engine.tick();
-    replication.progress.tick();
+    replication.progress?.tick();
     review();
   }
 
   function review(): void {
     const before = textOf(findings);
-    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress.finding()]
+    findings = [disk.finding(), engine.finding(), ...agents.findings(), replication.progress?.finding() ?? null]
       .filter((finding) => finding !== null);
     if (textOf(findings) === before) return;
     logChanges();

@@ -10,6 +10,12 @@ import { limits } from '../../cluster/limits.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { Core } from '../core/core.ts';
 
+/** Why a peer stops that was told to. */
+export const toldReason = 'it was told to stop';
+
+/** Why a worker stops that is to start again as a member. */
+export const promotedReason = 'it was promoted to a member';
+
 /** Why a peer stops that was taken out. */
 export const leftReason = 'left the cluster';
 /** Why a peer stops when it finds that `shoal recover` went on without it. */

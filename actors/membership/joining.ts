@@ -26,6 +26,8 @@ export interface JoiningHooks {
   admitted(members: readonly LogMember[], term: Term, index: Index): void;
   /** Nothing that trying again would mend. */
   failed(reason: string): void;
+  /** The pause after so many failed attempts. */
+  retryMs?(attempts: number): number;
 }
 
 const retryMs = 1_000, dialAnswerMs = 15_000;
@@ -33,20 +35,23 @@ const retryMs = 1_000, dialAnswerMs = 15_000;
 export function createJoining(core: Core, hooks: JoiningHooks): Joining {
   const { join } = core.config;
   /** It waits for its door; others dial the same addresses for reasons of their own. */
-  let dialling = false, joiner: Joiner | null = null, over = false;
+  let dialling = false, joiner: Joiner | null = null, over = false, attempts = 0, door = '';
 
   function start(): void {
     if (over || join === null) return;
     joiner = null;
     dialling = true;
     core.arm('join/retry', dialAnswerMs, start);
-    core.ports.network.dial(join.address);
+    const doors = [join.address, ...join.alternates ?? []];
+    door = doors[attempts % doors.length] ?? join.address;
+    core.ports.network.dial(door);
   }
 
   function again(reason: string): void {
     core.trace('join', 'again', { reason });
     joiner = null;
-    core.arm('join/retry', retryMs, start);
+    core.arm('join/retry', hooks.retryMs?.(attempts) ?? retryMs, start);
+    attempts += 1;
   }
 
   function finish(): void {
@@ -80,7 +85,7 @@ export function createJoining(core: Core, hooks: JoiningHooks): Joining {
   return {
     start,
     dialled(address, peer, error) {
-      if (over || !dialling || join === null || address !== join.address) return;
+      if (over || !dialling || join === null || address !== door) return;
       dialling = false;
       if (peer === null) return again(error ?? 'no answer');
       core.disarm('join/retry');

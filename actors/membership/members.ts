@@ -31,6 +31,7 @@ import { levelMismatch, levelsInNonce } from '../../cluster/release.ts';
 import { levelOf } from '../../cluster/state/level.ts';
 import { createActivation } from './activation.ts';
 import type { LevelMessage } from './activation.ts';
+import { promotionToken, workerObstacle, workerTokenRefusal } from './worker-joins.ts';
 
 export interface Members {
   /** The membership in force changed. */
@@ -226,7 +227,11 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       // The token may have been made through another peer a moment ago.
       case 'confirm': {
         const { from, message } = effect;
-        return whenFresh(from, () => openDoor({ type: 'message', from, message, sure: true }));
+        return whenFresh(from, () => {
+          const reason = workerTokenRefusal(core.state, message);
+          if (reason === null) openDoor({ type: 'message', from, message, sure: true });
+          else hooks.sendJoin(from, { type: 'refused', reason, retry: false });
+        });
       }
       // By an older membership the guest may be a member that was taken out since.
       case 'admit': return whenFresh(effect.peer, () => admit(effect));
@@ -249,7 +254,8 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   function admit({ peer, name, addresses }: Extract<DoorEffect, { type: 'admit' }>): void {
     const nonce = door.guests.get(peer)?.handshake.joinerNonce;
     if (nonce === undefined) return;
-    const mismatch = levelMismatch(levelsInNonce(nonce), levelOf(core.state));
+    const mismatch = levelMismatch(levelsInNonce(nonce), levelOf(core.state))
+      ?? workerObstacle(core.state, peer, name, door.guests.get(peer)?.tokenId ?? '');
     if (mismatch !== null) return openDoor({ type: 'refuse', peer, retry: false, reason: mismatch });
     if (members.some((member) => member.name === name && member.id !== peer)) {
       return openDoor({
@@ -312,5 +318,5 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
 function findToken(core: Core, id: string): JoinToken | null {
   const secret = get<Secret>(core.state, objectKey(resources.secrets, 'kube-system',
     `bootstrap-token-${id}`));
-  return secret === null ? null : tokenFromSecret(secret);
+  return secret === null ? promotionToken(core.state, id) : tokenFromSecret(secret);
 }

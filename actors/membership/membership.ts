@@ -24,6 +24,8 @@ export interface Membership
   extends Pick<Directory, 'list' | 'has' | 'heartbeatAtMs'>, Pick<Members, 'message' | 'remove'> {
   readonly listener: MembershipListener;
   readonly joining: Pick<Joining, 'start' | 'stop'>;
+  /** The members with all their known addresses. The same array until one of them changes. */
+  reachable(): readonly LogMember[];
   /** Whether this peer's own disk lists it as a member. */
   isOnRecord(): boolean;
   /** Whether the peer was removed a moment ago, and may still fetch the entry that says so. */
@@ -55,6 +57,7 @@ export function createMembership(
   const sendJoin = joinSenderOf(core);
   /** The directory came from the member that admitted this peer, and is newer than the log being replayed. */
   let listedByAdmitter = false;
+  let reachable: readonly LogMember[] | null = null;
   let membersEpoch = epochOf(log.describe().term);
   /** Send the leader a heartbeat as soon as this index is on disk. */
   let reportAtIndex: Index | null = null;
@@ -144,6 +147,7 @@ export function createMembership(
   }
 
   function updateNetwork(): void {
+    reachable = null;
     const asked = asking.asked();
     const peers = [...directory.list(), ...departures.list()].filter(({ id }) => id !== core.self && id !== asked);
     core.ports.network.setMembers(peers.map((member) => ({ ...member, addresses: directory.addressesOf(member) })));
@@ -176,6 +180,7 @@ export function createMembership(
     joining,
     persisted: reportIfStored,
     list: directory.list,
+    reachable: () => reachable ??= directory.list().map((member) => ({ ...member, addresses: directory.addressesOf(member) })),
     has: directory.has,
     heartbeatAtMs: (peer) => (peer === core.self ? core.now() : directory.heartbeatAtMs(peer)),
     message: members.message,

@@ -32,6 +32,13 @@ export interface MemberStatus {
   readonly maxLevel?: number | undefined;
 }
 
+export interface WorkerStatus extends Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'version' | 'maxLevel'> {
+  readonly ready: boolean;
+  /** The name of its member; null while it has none. */
+  readonly servedBy: string | null;
+  readonly promoting: boolean;
+}
+
 export interface PeerStatus {
   readonly id: PeerId;
   readonly name: string;
@@ -52,6 +59,10 @@ export interface PeerStatus {
   /** How many more members may fail at once, those that are gone already aside, before writes stop. */
   readonly survives: number;
   readonly members: readonly MemberStatus[];
+  /** Absent if the cluster has none. */
+  readonly workers?: readonly WorkerStatus[];
+  /** In a worker's own status: the name of its member, or null. */
+  readonly servedBy?: string | null;
   readonly problems: readonly Problem[];
   /** Whether this peer probes the pod network. Absent before release 0.3.0. */
   readonly probesPaths?: boolean;

@@ -1,4 +1,4 @@
-// What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`,
+// What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`, `/shoal/v1/promote`,
 // `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
 // administrators (`system:masters`) alone.
 
@@ -19,6 +19,10 @@ import { backupResponse } from './backup.ts';
 import { volumesPath } from '../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
+import { promote } from './workers.ts';
+import { deleteOp } from '../../cluster/objects/objects.ts';
+import { workerRecords } from '../../cluster/objects/workers.ts';
+import { workerNamed, workersIn } from '../../cluster/state/workers.ts';
 
 export interface AdminHooks {
   status(): PeerStatus;
@@ -41,16 +45,18 @@ export type Admin = (request: ApiRequest, respond: (response: ApiResponse) => vo
 export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
 
-  /** Null if the request must be decided again, once `cordon` has committed. */
-  function leave(name: string, fresh: boolean, isForced: boolean, cordon: (op: Op) => void): ApiResponse | null {
+  /** Null if the request must be decided again, once `write` has committed. */
+  function leave(name: string, fresh: boolean, isForced: boolean, write: (op: Op, then?: ApiResponse) => void): ApiResponse | null {
     const wanted = name === '' ? core.config.name : name;
     const member = hooks.members().find((each) => each.name === wanted);
-    if (member === undefined) return failure(404, 'NotFound', `no member is named "${wanted}"`);
+    const worker = workerNamed(core.state, wanted);
+    // A worker may have joined through another peer a moment ago.
+    if (member === undefined && worker === null && (fresh || workersIn(core.state).length === 0)) return failure(404, 'NotFound', `no member is named "${wanted}"`);
     if (!fresh) {
       return failure(503, 'ServiceUnavailable',
         `no leader; unreachable voters: ${hooks.unreachable().join(', ') || 'none known'}`);
     }
-    const obstacle = hooks.obstacle(member.id) ?? lastImageCopyOn(core.state, wanted);
+    const obstacle = (member && hooks.obstacle(member.id)) ?? lastImageCopyOn(core.state, wanted);
     if (obstacle !== null) return failure(409, 'Conflict', `${wanted} cannot leave: ${obstacle}`);
     const copies = isForced ? null : leaveObstacle(core.state, wanted);
     if (copies?.passes === false) {
@@ -59,21 +65,28 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     }
     const op = isForced ? null : cordonBeforeLeaving(core.state, wanted);
     if (op !== null) {
-      cordon(op);
+      write(op);
       return null;
     }
     if (copies !== null) {
       return failure(429, 'TooManyRequests', `${wanted} is cordoned, and waits for another node to take over: ${copies.message}`);
     }
-    hooks.remove(member.id);
-    return json({ message: `${wanted} leaves the cluster` }, 202);
+    const accepted = json({ message: `${wanted} leaves the cluster` }, 202);
+    if (worker === null) {
+      if (member !== undefined) hooks.remove(member.id);
+      return accepted;
+    }
+    // A peer that is being promoted is both, and its record would let it join again.
+    write(deleteOp(workerRecords, worker), member === undefined ? accepted : undefined);
+    return null;
   }
 
   function answerLeave(name: string, isForced: boolean, respond: (response: ApiResponse) => void): void {
     hooks.fresh((fresh) => {
-      const response = leave(name, fresh, isForced, (op) => hooks.submit([op], ({ ok }) => {
-        if (ok) answerLeave(name, isForced, respond);
-        else respond(failure(429, 'TooManyRequests', 'the node could not be cordoned yet'));
+      const response = leave(name, fresh, isForced, (op, then) => hooks.submit([op], ({ ok }) => {
+        if (ok && then !== undefined) respond(then);
+        else if (ok) answerLeave(name, isForced, respond);
+        else respond(failure(429, 'TooManyRequests', op.op === 'delete' ? 'the worker could not be removed yet' : 'the node could not be cordoned yet'));
       }));
       if (response !== null) respond(response);
     });
@@ -107,6 +120,10 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       const name = nameIn(request.body);
       if (name === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
       else answerLeave(name, objectIn(request.body)?.['force'] === true, respond);
+    } else if (request.path === '/shoal/v1/promote' && request.method === 'POST') {
+      const name = nameIn(request.body);
+      if (name === null || name === '') respond(failure(400, 'BadRequest', 'the body must be a JSON object with a "name"'));
+      else promote(core, hooks, name, respond);
     } else if (request.path === '/shoal/v1/recover' && request.method === 'POST') {
       const names = namesIn(request.body);
       if (names === null) respond(failure(400, 'BadRequest', 'the body must be a JSON object with "members"'));

@@ -36,6 +36,9 @@ import type { Usages } from './usage.ts';
 import { createWatches } from './watches.ts';
 import { createKubeletPages } from './kubelet-pages.ts';
 import type { KubeletPages } from './kubelet-pages.ts';
+import { withWorkers } from './workers.ts';
+import type { WorkerLookup } from './workers.ts';
+import type { PeerServices } from '../services.ts';
 
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
@@ -59,9 +62,11 @@ export interface ApiServerDependencies {
   readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
   readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
   readonly callouts: Callouts;
+  readonly worker?: WorkerLookup;
   readonly paths?: Pick<PathAgent, 'report' | 'families'>;
   readonly runtimeMetrics: MetricsSources['runtime'];
   leaderFigures(): LeaderFigures | null;
+  readonly liveness?: PeerServices['liveness'];
   phase(): string;
   findings?(): readonly Finding[];
 }
@@ -70,11 +75,13 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const { replication, membership, kubelet, callouts, phase } = dependencies;
   const { commands, reads } = replication;
   const send = senderOf(core);
-  const lives = (peer: PeerId): boolean => membership.has(peer) && replication.gossip.liveness(peer).status !== 'dead';
+  const worker: WorkerLookup = (peer) => (membership.has(peer) ? undefined : dependencies.worker?.(peer));
+  const lives = (peer: PeerId): boolean =>
+    (membership.has(peer) ? replication.gossip.liveness(peer).status !== 'dead' : (worker(peer)?.servedBy ?? null) !== null);
   const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
-  const observer = { state: () => core.state, liveness: replication.gossip.liveness, isStale: () => phase() !== 'running' };
+  const observer = { state: () => core.state, liveness: dependencies.liveness ?? replication.gossip.liveness, isStale: () => phase() !== 'running' };
   const status = (): PeerStatus =>
-    withFloatingIps(withPathProblems(replication.status(phase()), core.state, dependencies.paths?.report()), observer);
+    withFloatingIps(withPathProblems(withWorkers(replication.status(phase()), core, worker), core.state, dependencies.paths?.report()), observer);
 
   const streams = createLogStreams(core, {
     send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),
@@ -114,7 +121,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     }),
     hasLostLog: replication.progress.isLost,
     findings: () => dependencies.findings?.() ?? [],
-    beatAtMs: membership.heartbeatAtMs,
+    beatAtMs: (peer) => (worker(peer)?.servedBy ? core.now() : membership.heartbeatAtMs(peer)),
     isCurrent: () => phase() === 'running' && replication.isCurrent(),
     isolation: () => ({
       // Hearing the leader says nothing about the age of a state that has never caught up.

@@ -32,10 +32,24 @@ export interface NetworkPort extends ContactsPort {
   dial(address: string): void;
   /** Send on the join protocol, to a peer that is perhaps no member. */
   sendJoin(to: PeerId, frame: Uint8Array): void;
+  /** Absent where there can be no workers. */
+  readonly workers?: WorkerLinks;
   /** What was carried since the peer started, for people; absent where nobody counts. */
   stats?(): NetworkStats;
   /** Copies of members that were refused recently. */
   duplicates?(): readonly DuplicateMember[];
+}
+
+/** The connections between workers and members. A worker dials them, as a stranger would. */
+export interface WorkerLinks {
+  /** On a member: these peers may connect even when there is no room for strangers. */
+  expect(isWorker: (peer: PeerId) => boolean): void;
+  /** Both ends call this. The connection then stays open, and carries the workers' protocol beside the join protocol. */
+  open(peer: PeerId): void;
+  /** Never dials. */
+  send(to: PeerId, frame: Uint8Array): void;
+  /** Hangs up. Only the other end gets `disconnected`. */
+  close(peer: PeerId): void;
 }
 
 /** Bytes of frames and of feed messages, with their headers, before encryption. */
@@ -49,6 +63,7 @@ export interface NetworkStats {
 
 export type NetworkEvent =
   | { readonly type: 'message'; readonly from: PeerId; readonly frame: Uint8Array }
+  | { readonly type: 'worker-message'; readonly from: PeerId; readonly frame: Uint8Array }
   | { readonly type: 'feed'; readonly frame: Uint8Array }
   | { readonly type: 'join-message'; readonly from: PeerId; readonly frame: Uint8Array }
   | { readonly type: 'dialled'; readonly address: string; readonly peer: PeerId | null;

@@ -23,6 +23,8 @@ export interface OncePort {
   readonly json?: (object: object) => string;
   /** What a snapshot's bytes hold. */
   snapshot<T extends object>(data: Uint8Array, read: () => T): T;
+  /** What this name stands for among workers, such as their shared objects at one revision. */
+  named<T>(name: string, work: () => T): T;
   /** Somebody compares states by their digests, so these have to be kept. */
   readonly compares: boolean;
 }
@@ -36,6 +38,7 @@ export const eachTime: OncePort = {
   next: (_, __, work) => work(),
   pieces: (_, encode) => encode(),
   snapshot: (_, read) => read(),
+  named: (_, work) => work(),
   compares: true,
 };
 

@@ -18,6 +18,7 @@ import { featureLevels } from '../release.ts';
 import { levelOf } from './level.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
+import { isWorkerNode } from '../objects/workers.ts';
 
 const unset: FloatingIpSettings = { virtualIP: null, ranges: [] };
 const parsed = memoize((stored: ConfigMap): FloatingIpSettings => parseFloatingIpSettings(parseNetworkConfig(stored) ?? {}));
@@ -49,6 +50,7 @@ export function isUnreported(node: Node): boolean {
 
 /** Why the node can't hold the address, whatever its health. Null if it can. */
 export function holdingObstacle(node: Node, ip: string, use: AddressUse): string | null {
+  if (use === 'api' && isWorkerNode(node)) return 'it is a worker';
   if (isUnreported(node)) return 'it has not reported its networks yet';
   const { support, lans } = factsOf(node), lan = lans?.find(({ range }) => contains(range, ip));
   if (support?.problem !== undefined) return support.problem;

@@ -15,6 +15,7 @@ import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import { hash32, hashText } from '../random.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
+import { isWorkerNode } from '../objects/workers.ts';
 
 export const imagesIn = (state: State): readonly StoredImage[] => list<StoredImage>(state, storedImages);
 export const tagsIn = (state: State): readonly ImageTag[] => list<ImageTag>(state, imageTags);
@@ -33,7 +34,7 @@ export function imageNamed(state: State, name: ImageName): StoredImage | null {
 
 /** The nodes that can hold copies. */
 export const storeNodes = (state: State): readonly Node[] =>
-  list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null);
+  list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null && !isWorkerNode(node));
 
 /** A node that isn't Ready for another reason, such as a stopped engine, still serves its copies. */
 export const isReachable = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status !== 'Unknown';

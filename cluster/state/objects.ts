@@ -16,6 +16,8 @@ export class Objects {
   readonly #places: ReadonlyMap<string, number>;
   readonly #trees: readonly Tree<KubeObject>[];
   readonly size: number;
+  /** On a worker, its own objects. `get` prefers them to the slim forms in `#trees`. */
+  #whole: Objects | null = null;
 
   private constructor(places: ReadonlyMap<string, number>, trees: readonly Tree<KubeObject>[], size: number) {
     this.#places = places;
@@ -25,7 +27,16 @@ export class Objects {
 
   static readonly none = new Objects(new Map(), [], 0);
 
-  get(key: ObjectKey): KubeObject | undefined { return this.#of(resourceOf(key))?.get(key); }
+  get(key: ObjectKey): KubeObject | undefined { return this.#whole?.get(key) ?? this.#of(resourceOf(key))?.get(key); }
+
+  /** For reading only: these objects, and the resources of `own` of which there are none here. */
+  beneath(own: Objects): Objects {
+    const names = [...new Set([...this.#places.keys(), ...own.#places.keys()])] as ResourceName[];
+    const trees = names.map((name) => (this.count(name) > 0 ? this : own).tree(name));
+    const both = new Objects(new Map(names.map((name, at) => [name, at])), trees, trees.reduce((sum, { size }) => sum + size, 0));
+    both.#whole = own;
+    return both;
+  }
 
   /** An object of the same resource whose key is next to this one. */
   beside(key: ObjectKey): KubeObject | undefined { return this.#of(resourceOf(key))?.beside(key); }

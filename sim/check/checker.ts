@@ -67,6 +67,8 @@ import type { WatchOracle } from './api/watches.ts';
 import { createLifecycleOracle } from './pods/lifecycle.ts';
 import type { LifecycleOracle } from './pods/lifecycle.ts';
 import { createWorkloadsOracle } from './controllers/workloads.ts';
+import { createWorkersOracle } from './workers.ts';
+import type { WorkersOracle } from './workers.ts';
 
 /** What the checker looks at in a running peer. */
 export interface Observed {
@@ -84,6 +86,8 @@ export interface Checker {
   readonly watches: WatchOracle;
   readonly gossip: GossipOracle;
   readonly lifecycle: LifecycleOracle;
+  /** Absent in a checker that judges nothing. */
+  readonly workers?: WorkersOracle;
   /** Rare states that were reached. */
   readonly marks: Marks;
   /** Adds a listener that hears of each committed command. */
@@ -147,7 +151,8 @@ export function createChecker(
   const nameOf = (peer: PeerId): string => diskOf.get(peer)?.name ?? peer;
   const listeners: ((committed: Committed) => void)[] = [];
   let committedMembers: readonly LogMember[] = [];
-  const fields = createFieldsOracle(report, nameOf), ownership = createOwnershipOracle(report, history);
+  const workers = createWorkersOracle(report, isLarge(first.length));
+  const fields = createFieldsOracle(report, nameOf, workers.askedFor), ownership = createOwnershipOracle(report, history);
   const cleanup = createCleanupOracle(report), evictions = createEvictionsOracle(report);
   const endings = createEndingsOracle(report, containers, nowMs), counts = createCountsOracle(report);
   const constraints = createConstraintsOracle(report, history);
@@ -161,7 +166,7 @@ export function createChecker(
   const replies = isLarge(first.length) ? null : createRepliesOracle(report, readMessage);
   const replicas = createReplicasOracle(report, history), jobs = createJobsOracle(report, history);
   const workloads = createWorkloadsOracle(report, history, nowMs);
-  const lifecycle = createLifecycleOracle(report, history, containers, nameOf);
+  const lifecycle = createLifecycleOracle(report, history, containers, nameOf, workers.askedFor);
   /** What lost disks held and had acknowledged: it may be committed by that, though it is gone. */
   const lost = new Map<PeerId, DiskView>();
   /** By the term in which it was committed: the last entry. */
@@ -299,7 +304,7 @@ export function createChecker(
   }
 
   return {
-    history, containers, clients, watches, gossip, marks, lifecycle,
+    history, containers, clients, watches, gossip, marks, lifecycle, workers,
     onCommit(next) { listeners.push(next); },
     called(machine, call, state, diskWasShort) {
       cleanup.called(machine, call, state);

@@ -47,6 +47,8 @@ export interface ConvergenceView {
   readonly machines: readonly MachineView[];
   /** Machines that are gone for good, by name, and must be taken for lost. */
   readonly lost: readonly string[];
+  /** The names of the workers among both. */
+  readonly workers?: ReadonlySet<string>;
   /** Uids of pods on those machines that need not have been evicted yet. They count as stranded. */
   readonly tolerating?: ReadonlySet<string>;
   readonly leaderWallMs?: number | undefined;
@@ -67,7 +69,10 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
   return orphan === null ? null : { oracle: 'no-orphans', what: orphan };
 }
 
-function cluster({ machines, lost, history }: ConvergenceView): string | null {
+function cluster({ history, workers, ...all }: ConvergenceView): string | null {
+  const machines = all.machines.filter(({ name }) => !workers?.has(name)), lost = all.lost.filter((name) => !workers?.has(name));
+  const unserved = all.machines.find(({ name, log }) => log === null && workers?.has(name));
+  if (unserved !== undefined) return `no member has served the worker ${unserved.name}`;
   const leaders = machines.filter(({ log }) => log?.role === 'leader');
   const leader = leaders[0]?.log;
   if (leader === undefined || leader === null || leaders.length !== 1) {

@@ -46,7 +46,7 @@ const duration = number(0, minutesMax * 60_000);
 
 // ── the plan ─────────────────────────────────────────────────────────────────────────────────────────────
 
-const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed', 'setup'];
+const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed', 'setup', 'workers'];
 
 function planShape(peers: number): Shape<FaultPlan> {
   const peer = integer(1, peers);
@@ -55,7 +55,7 @@ function planShape(peers: number): Shape<FaultPlan> {
     minutes: number(0, minutesMax), healMs: duration, boundMs: duration,
     classes: listOf(oneOf(faultClasses)), links: conditions, disks: diskConditions,
     clocks: listOf(clock), logBounds: shaped(boundsShape, 'all'), core: listOf(peer),
-    users: listOf(oneOf(userNames)), formed: oneOf([true, false]),
+    users: listOf(oneOf(userNames)), formed: oneOf([true, false]), workers: integer(0, peers - 1),
     setup: shaped<ClusterSetup>({
       authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),
     }, 'all'),

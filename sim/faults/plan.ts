@@ -193,6 +193,8 @@ export interface FaultPlan {
   readonly users?: readonly string[];
   /** All are members from the beginning: a thousand joins are not what a large run is about. */
   readonly formed?: boolean;
+  /** So many of the peers, the last ones, join as workers. They do so in a formed cluster too. */
+  readonly workers?: number;
   readonly setup?: ClusterSetup;
   /** In order of time. */
   readonly faults: readonly Fault[];

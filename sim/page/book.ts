@@ -11,6 +11,7 @@ import type { ActorNotes, Look } from './look.ts';
 import type { Parts } from './pack.ts';
 import { createSpans } from './spans.ts';
 import type { Spans } from './spans.ts';
+import type { Plane } from '../ports/network.ts';
 
 /** What an item says, still in the run's own terms. */
 export type Told =
@@ -32,7 +33,7 @@ export interface Item {
 
 export interface Sent {
   readonly from: number; readonly to: number; readonly atMs: number;
-  readonly plane: 'message' | 'feed' | 'join-message'; readonly frame: Uint8Array;
+  readonly plane: Plane; readonly frame: Uint8Array;
   /** Serials, or -1. */
   readonly sentIn: number; arrivesIn: number;
   /** It is in the list of messages. */

@@ -8,6 +8,8 @@ import { decodeFeed, decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import type { Fault } from '../faults/plan.ts';
 import { faultText, fieldsText } from '../report.ts';
 import type { FaultSpan, Group } from './data.ts';
+import type { Plane } from '../ports/network.ts';
+import { decodeWorkerMessage, isWorkerFrame } from '../../cluster/wire/workers.ts';
 
 export interface Words { readonly group: Group; readonly kind: string; readonly text: string }
 
@@ -17,7 +19,7 @@ export const textLengthMax = 180;
 export function wordsOfEvent(event: PeerEvent): Words {
   const text = cut(fieldsText(event));
   switch (event.type) {
-    case 'message': case 'join-message': {
+    case 'message': case 'join-message': case 'worker-message': {
       const { group, kind } = wordsOfFrame(event.type, event.frame);
       // Who it is from is said by the line that leads here; the kind stands beside the text.
       return { group, kind, text: text.replace(/^from \S+ (log|gossip|repair|join) type=\S+ ?/, '') };
@@ -42,11 +44,15 @@ export function wordsOfEvent(event: PeerEvent): Words {
 
 /** What a frame on its way is. */
 export function wordsOfFrame(
-  plane: 'message' | 'feed' | 'join-message', frame: Uint8Array,
+  plane: Plane, frame: Uint8Array,
 ): Omit<Words, 'text'> {
   if (plane === 'feed') {
     const batch = decodeFeed(frame);
     return { group: 'feed', kind: isRefusal(batch) ? 'feed unreadable' : 'feed' };
+  }
+  if (isWorkerFrame(frame)) {
+    const message = decodeWorkerMessage(frame);
+    return { group: plane === 'join-message' ? 'join' : 'call', kind: isRefusal(message) ? 'unreadable' : `worker ${message.type}` };
   }
   const message = decodeMessage(frame);
   if (isRefusal(message)) return { group: 'call', kind: 'unreadable' };

@@ -54,7 +54,7 @@ export interface SimNetwork {
   stats(): NetworkStats;
 }
 
-type Plane = 'message' | 'feed' | 'join-message';
+export type Plane = 'message' | 'feed' | 'join-message' | 'worker-message';
 
 interface Peer {
   readonly id: PeerId; readonly addresses: readonly string[];
@@ -62,6 +62,8 @@ interface Peer {
   members: ReadonlySet<PeerId>; list: readonly NetworkMember[];
   /** Peers that it has a connection to. */
   readonly connected: Set<PeerId>;
+  /** Those of them with which it speaks the workers' protocol. */
+  readonly opened: Set<PeerId>;
   /** It has had another address, so others may not know this one. */
   readonly moved: boolean;
   busyUntilMs: number;
@@ -187,8 +189,8 @@ export function createNetwork(
       stats.lost += 1;
       return;
     }
-    const isMember = receiver.members.has(over.from);
-    if (plane !== 'join-message' && !isMember) {
+    const isHeard = (plane === 'worker-message' ? receiver.opened : receiver.members).has(over.from);
+    if (plane !== 'join-message' && !isHeard) {
       stats.refused += 1;
       return;
     }
@@ -249,6 +251,8 @@ export function createNetwork(
   function hangUp(from: Peer, to: Peer): void {
     from.connected.delete(to.id);
     to.connected.delete(from.id);
+    from.opened.delete(to.id);
+    to.opened.delete(from.id);
     const over = link(from.id, to.id);
     const ms = delayOf(over.conditions ?? defaults, hash32(seed, over.hash, over.count, 7));
     scheduler.at(scheduler.nowMs() + ms, () => {
@@ -256,6 +260,11 @@ export function createNetwork(
       to.deliver({ type: 'disconnected', peer: from.id });
     });
   }
+  function close(from: Peer, id: PeerId): void {
+    const to = peers.get(id);
+    if (from.opened.delete(id) && to !== undefined && from.connected.has(id)) hangUp(from, to);
+  }
+
   function setMembers(peer: Peer, members: readonly NetworkMember[]): void {
     const before = peer.list;
     peer.list = members.filter((member) => member.id !== peer.id);
@@ -270,11 +279,11 @@ export function createNetwork(
       assert(!peers.has(id), `${id} is on the network already`);
       if (!firstAddresses.has(id)) firstAddresses.set(id, addresses[0]);
       const peer: Peer = {
-        id, addresses, deliver, members: new Set(), list: [], connected: new Set(), busyUntilMs: 0,
+        id, addresses, deliver, members: new Set(), list: [], connected: new Set(), opened: new Set(), busyUntilMs: 0,
         moved: firstAddresses.get(id) !== addresses[0],
       };
       peers.set(id, peer);
-      return portOf(peer, { alive: () => peers.get(id) === peer, transmit, dial, setMembers });
+      return portOf(peer, { alive: () => peers.get(id) === peer, transmit, dial, setMembers, close });
     },
     detach,
     setDefault(conditions) { defaults = conditions; },
@@ -311,9 +320,10 @@ interface Wire {
   transmit(from: Peer, to: PeerId, plane: Plane, frame: Uint8Array): void;
   dial(from: Peer, address: string): void;
   setMembers(peer: Peer, members: readonly NetworkMember[]): void;
+  close(from: Peer, to: PeerId): void;
 }
 
-function portOf(peer: Peer, { alive, transmit, dial, setMembers }: Wire): NetworkPort {
+function portOf(peer: Peer, { alive, transmit, dial, setMembers, close }: Wire): NetworkPort {
   return {
     self: peer.id,
     addresses: () => peer.addresses,
@@ -329,6 +339,18 @@ function portOf(peer: Peer, { alive, transmit, dial, setMembers }: Wire): Networ
     },
     dial(address) {
       if (alive()) dial(peer, address);
+    },
+    workers: {
+      expect: () => undefined,
+      open(other) {
+        if (peer.connected.has(other)) peer.opened.add(other);
+      },
+      send(to, frame) {
+        if (alive() && peer.opened.has(to)) transmit(peer, to, 'worker-message', frame);
+      },
+      close(other) {
+        if (alive()) close(peer, other);
+      },
     },
     sendJoin(to, frame) {
       if (alive() && peer.connected.has(to)) transmit(peer, to, 'join-message', frame);
@@ -351,5 +373,5 @@ function byAddress(peers: ReadonlyMap<PeerId, Peer>, address: string): Peer | un
 
 export interface NetworkWitness {
   /** A peer hands a message to the network, whatever becomes of it. `plane`: how it travels. */
-  sent(from: PeerId, to: PeerId, plane: 'message' | 'feed' | 'join-message', frame: Uint8Array): void;
+  sent(from: PeerId, to: PeerId, plane: Plane, frame: Uint8Array): void;
 }

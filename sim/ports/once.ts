@@ -14,7 +14,7 @@ import type { Entry } from '../../cluster/protocol/log.ts';
 import type { OncePort } from '../../cluster/ports.ts';
 import { joined } from '../../cluster/state/snapshot.ts';
 
-const sharedFrom = 100, ownOneIn = 16;
+const sharedFrom = 100, ownOneIn = 16, namedMax = 4_096;
 
 /** So many peers that no message is read from its bytes, and not each of them is watched for everything. */
 export const isLarge = (peers: number): boolean => peers >= sharedFrom;
@@ -55,9 +55,18 @@ export function createOnce(peers: number): OncePort {
   /** By the state, and back: what each of them holds. */
   const snapshots = new WeakMap<object, readonly Uint8Array[]>(), held = new WeakMap<Uint8Array, object>();
   const texts = new WeakMap<object, string>();
+  const byName = new Map<string, unknown>();
   let commands = 0, messages = 0;
   return {
     compares: true,
+    named<T>(name: string, work: () => T): T {
+      // In a small world each worker reads its own updates, so that a wrong one shows.
+      if (!isLarge(peers)) return work();
+      if (!byName.has(name)) byName.set(name, work());
+      const result = byName.get(name) as T, [oldest] = byName.keys();
+      if (byName.size > namedMax && oldest !== undefined) byName.delete(oldest);
+      return result;
+    },
     frame<T>(frame: Frame, read: () => T): T {
       return (frame[decoded] ??= read()) as T;
     },

@@ -26,6 +26,7 @@ const joinPatienceMs = 15_000;
 
 /** Whether the cluster can do without what is on this machine's disk, now. */
 export function canSpare(world: World, machine: Machine): boolean {
+  if (machine.isWorker) return true;
   const leader = leaderOf(world);
   const log = leader?.life?.peer.log();
   if (leader === null || log === undefined) return false;
@@ -33,12 +34,13 @@ export function canSpare(world: World, machine: Machine): boolean {
   const applied = world.checker.history.applied();
   const last = entries[applied - (entries[0]?.index ?? 0)];
   const term = last?.term ?? snapshot.term;
-  const disks = world.machines.map((each): AtlasDisk => ({
+  const members = world.machines.filter(({ isWorker }) => !isWorker);
+  const disks = members.map((each): AtlasDisk => ({
     id: each.id, sound: isSound(each), complete: holds(viewOf(each), applied, term),
     knows: membersOn(each).map(({ id }) => id),
   }));
   // The leader may be the only one to know the membership in force: without it the committed one counts.
-  const keeper = world.machines[disks.findIndex(({ complete }) => complete)];
+  const keeper = members[disks.findIndex(({ complete }) => complete)];
   if (keeper === undefined) return false;
   const committed = membersOn(keeper, applied).filter(({ voter }) => voter).map(({ id }) => id);
   return [log.voters, committed].every((voters) => mayLose({ voters, disks }, machine.id));
@@ -102,7 +104,7 @@ export function seeItIn(world: World, machine: Machine): void {
 export function doorOf({ machines, plan }: World, machine: Machine): string {
   const [first] = machines;
   if (first !== undefined && !machine.rejoins && machine.runs <= 1) return first.address;
-  const others = machines.filter((each) => each !== machine && !each.lost);
+  const others = machines.filter((each) => each !== machine && !each.lost && !each.isWorker);
   const members = others.filter(({ life }) => life?.member === true);
   const open = members.length > 0 ? members : others;
   const at = hash32(plan.seed, machine.number, machine.runs, 0x646f) % Math.max(1, open.length);

@@ -60,12 +60,18 @@ import type { LevelCheck } from '../check/log/levels.ts';
 import { foundingLevel, initialRelease, releaseConfig } from './upgrade.ts';
 import { createSimWatchdog } from '../ports/watchdog.ts';
 import type { SimWatchdog } from '../ports/watchdog.ts';
+import { startsAsWorker, withWorkers, workerDisk, workerLinks } from './workers.ts';
+import { createWorker } from '../../actors/workers/worker.ts';
+import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 
 export interface Machine {
   /** From 1. */
   readonly number: number;
   readonly id: PeerId;
   readonly name: string;
+  /** What it starts as next. A promoted worker joins with `promotion`. */
+  isWorker: boolean;
+  promotion?: PeerConfig['join'];
   /** What its Node says its address is, from its next start on. */
   hostIP: string;
   /** Where its peer listens from its next start on. */
@@ -195,6 +201,7 @@ export function createMachine(
   const hostIP = `10.${high}.${generation}.${low}`;
   const id = peerId(`12D3Sim${number}${generation === 0 ? '' : `r${generation}`}`);
   const machine: Machine = {
+    isWorker: startsAsWorker(plan, number),
     number, id, name, hostIP, address: `${hostIP}:7400`, furtherAddresses: [], settings: [], wallJumpMs: 0,
     driftPpm: null, fuse: createFuse(id), burnt: null, release: initialRelease(plan),
     disk: createDisk(scheduler, seed, plan.disks),
@@ -221,7 +228,7 @@ export function createMachine(
     watchdog: createSimWatchdog(scheduler, () => machine.host, () => driftOf(machine, plan), (volume) => machine.engine.kill('front', volume)),
     traffic: createTraffic(), runs: generation * runsPerMachine, life: null, holds: 0, leaves: false,
     asked: 0, left: false, lost: false, rejoins: generation > 0,
-    blank: (number > 1 && plan.formed !== true) || generation > 0,
+    blank: (number > 1 && plan.formed !== true) || generation > 0 || startsAsWorker(plan, number),
     refusals: 0, replaced: false,
   };
   return machine;
@@ -264,8 +271,9 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const { plan, scheduler, network } = world;
   const deliver = (event: PeerEvent): void => world.deliver(machine, run, event);
   const { port: disk, recovery } = machine.disk.open(deliver);
-  const found = foundingRecovery(world, machine, recovery);
-  world.checker().opened(id, found.log);
+  const { isWorker } = machine, found = isWorker ? recovery : foundingRecovery(world, machine, recovery);
+  if (isWorker) world.checker().containers.booted(name);
+  else world.checker().opened(id, found.log);
   machine.fuse.renew();
   const clock = createClock(scheduler, deliver, plan.clocks[number - 1]);
   clock.setDrift(driftOf(machine, plan));
@@ -284,7 +292,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
     network: watched(network.attach(id, [address, ...furtherAddresses], deliver), world, machine),
-    disk: recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
+    disk: isWorker ? workerDisk(disk, world, name) : recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
     traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: createSimOutbound(scheduler, hash32(plan.seed, number, run, 0x6f75), world.servers, deliver),
     volumes: machine.storage.open(deliver),
@@ -309,12 +317,12 @@ export function boot(world: MachineWorld, machine: Machine): void {
     stopped: null, release: machine.release,
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
-  const calls = fused(ports, machine.fuse);
+  const calls = fused(ports, machine.fuse), door = (): string => world.doorOf(machine);
   const config = {
-    ...withSetup(configOf(machine, plan, () => world.doorOf(machine)), plan, number),
+    ...withWorkers(withSetup(configOf(machine, plan, door), plan, number), plan, machine, recovery, door),
     ...world.nodes?.[number - 1]?.config,
   };
-  life.peer = createPeer(calls, config, found, (event) => follow(world, machine, life, event));
+  life.peer = (isWorker ? createWorker : createPeer)(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);
   life.peer.start();
@@ -401,11 +409,12 @@ function checkedTraffic(world: MachineWorld, machine: Machine): Ports['traffic']
   };
 }
 
-function watched(port: NetworkPort, world: MachineWorld, { id }: Machine): NetworkPort {
+function watched(port: NetworkPort, world: MachineWorld, machine: Machine): NetworkPort {
+  const { id } = machine;
   return {
-    ...port,
+    ...port, ...port.workers && { workers: workerLinks(port.workers, world, machine) },
     send(to, frame) {
-      world.checker().sent(id, to, frame);
+      if (!isWorkerFrame(frame)) world.checker().sent(id, to, frame);
       port.send(to, frame);
     },
   };

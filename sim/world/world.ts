@@ -8,7 +8,7 @@ import type { LogMember } from '../../cluster/protocol/log.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import type { ShutdownGrace } from '../../actors/agents/shutdown.ts';
 import { toldReason } from '../../actors/peer.ts';
-import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
+import { givenUpReason, leftReason, promotedReason } from '../../actors/membership/departures.ts';
 import { digestOf } from '../../cluster/state/digest.ts';
 import { createRandom, hash32, hashText, hexOf } from '../../cluster/random.ts';
 import { spoilState } from './canary.ts';
@@ -45,6 +45,9 @@ import type { SimReplication } from './replication.ts';
 import { createLevelCheck } from '../check/log/levels.ts';
 import { isWaived } from './waivers.ts';
 import { releases } from './upgrade.ts';
+import { becomeMember, createWorkerCheck } from './workers.ts';
+import type { Worker } from '../../actors/workers/worker.ts';
+import { isWorkerFrame } from '../../cluster/wire/workers.ts';
 
 export interface World {
   readonly plan: FaultPlan;
@@ -122,6 +125,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const paths = createSimPaths(heap, network.passes), lan = createSimLan(heap, network.passes);
   const trace = createTrace(heap.nowMs, (note) => {
     checker.noted(note);
+    if (note.area === 'workers' && note.what === 'write-refused') report('workers-may-write', String(note.fields['message']));
     observer?.noted(note);
     options.onNote?.(note);
   }, witness === null ? null : (peer, id, state) => witness.actor(peer, id, state));
@@ -140,7 +144,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     report, levels, paths, lan, csi: options.csi, replication, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
-    members: () => founders ??= machines.map(founderOf)
+    members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).map(founderOf)
       .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter })),
     once, nodes: options.nodes,
   };
@@ -149,6 +153,8 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   const links = createLinkLayer(network, machines), inForce = new Map<Fault, number>();
   let replacements = 0;
   checker.onCommit(({ changes }) => replication.committed(changes));
+  if (plan.workers !== undefined) checker.onCommit(({ changes }) => checker.workers?.committed(changes));
+  const following = createWorkerCheck(report, checker.history, plan.peers);
 
   function machine(number: number): Machine {
     const found = machines[number - 1];
@@ -166,7 +172,8 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     events += 1;
     hash.add(heap.nowMs(), to.number, event);
     options.onEvent?.({ number: events, atMs: heap.nowMs(), peer: to.name, event });
-    if (event.type === 'message') checker.heard(to.id, event.from, event.frame);
+    if (to.isWorker && 'frame' in event) checker.workers?.reaches(to.name, event.frame, 'connection');
+    if (event.type === 'message' && !isWorkerFrame(event.frame)) checker.heard(to.id, event.from, event.frame);
     carryThrough(to, life, () => life.peer.deliver(event));
     if (!spoiled && heap.nowMs() >= spoilAtMs && to.number === 1) spoiled = spoilState(life.peer.state());
   }
@@ -178,11 +185,12 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     if (life.release !== undefined && life.member) levels.ran(at.id, life.release, life.peer.state());
     const observed = { id: at.id, name: at.name, log: life.peer.log, state: life.peer.state };
     if (at.fuse.blown) {
-      checker.died(observed);
+      if (!at.isWorker) checker.died(observed);
       return burnt(at);
     }
     if (life.stopped !== null) return stoppedItself(at, life, life.stopped);
-    checker.after(observed);
+    if (at.isWorker) following(at.name, life);
+    else checker.after(observed);
   }
 
   function guarded(at: Machine, work: () => void): void {
@@ -200,6 +208,10 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
   function stoppedItself(at: Machine, life: Life, reason: string): void {
     if (reason === toldReason) at.disk.close();
     halt(inner, at);
+    if (reason === promotedReason) {
+      becomeMember(at, life.peer as Worker);
+      return void heap.at(heap.nowMs() + restartMs, () => start(at.number));
+    }
     if (at.leaves && (reason === leftReason || reason === givenUpReason)) {
       // Whoever ran it stops its pods; the machine is of no use to the cluster any more.
       at.holds += 1;
@@ -317,7 +329,7 @@ function shuffled(held: readonly PeerEvent[], seed: number): PeerEvent[] {
 /** Whose order the world keeps: one connection, the disk, the runtime, the clock, the clients. */
 function sourceOf(event: PeerEvent): string {
   switch (event.type) {
-    case 'message': case 'join-message': return `peer/${event.from}`;
+    case 'message': case 'join-message': case 'worker-message': return `peer/${event.from}`;
     case 'disconnected': return `peer/${event.peer}`;
     case 'feed': case 'dialled': case 'timer': return event.type;
     case 'persisted': case 'snapshot-saved': case 'fact-saved': case 'disk-failed': case 'disk-probed': return 'disk';
@@ -358,7 +370,7 @@ export function createRollingHash(): RollingHash {
 function keyOf(event: PeerEvent): number {
   switch (event.type) {
     case 'timer': return hashText(event.key);
-    case 'message': case 'join-message': return hashBytes(event.frame, hashText(event.from));
+    case 'message': case 'join-message': case 'worker-message': return hashBytes(event.frame, hashText(event.from));
     case 'feed': return hashBytes(event.frame, 1);
     case 'dialled': return hashText(`${event.address} ${event.peer} ${event.error}`);
     case 'disconnected': return hashText(event.peer);

@@ -17,6 +17,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import type { PeerServices, SubmitOutcome } from '../../services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
+import { workerLabel } from '../../../cluster/objects/workers.ts';
 
 export interface Registration {
   start(): void;
@@ -99,11 +100,13 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
     const birth = { uid: services.newUid(), nowWallMs: services.wallMs() };
     return createOp(resources.nodes, newborn(withRestoredSettings(services.state(), node), birth));
   }
+  // A promoted worker loses its label.
+  const { [workerLabel]: _, ...keptLabels } = stored.metadata.labels ?? {};
   const next: Node = {
     ...stored,
     metadata: {
       ...stored.metadata,
-      labels: { ...stored.metadata.labels, ...labels },
+      labels: { ...keptLabels, ...labels },
       annotations: { ...stored.metadata.annotations, ...upgradeAnnotations(stored), ...annotations },
     },
     status: { ...stored.status, ...status },

@@ -172,7 +172,7 @@ const kubeletLabels: readonly string[] = [
 ];
 
 /** Labels that are set, changed or taken away and are not the node's to tell, sorted. */
-function forbiddenLabels(object: KubeObject | null, old: KubeObject | null): readonly string[] {
+export function forbiddenLabels(object: KubeObject | null, old: KubeObject | null): readonly string[] {
   const now = object?.metadata.labels ?? {}, before = old?.metadata.labels ?? {};
   const value = (labels: Readonly<Record<string, string>>, key: string): string | undefined =>
     Object.hasOwn(labels, key) ? labels[key] : undefined;

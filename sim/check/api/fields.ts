@@ -10,6 +10,7 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { PeerId, ResourceName } from '../../../cluster/ids.ts';
 import type { Change, Command } from '../../../cluster/state/types.ts';
 import type { Report } from '../oracle.ts';
+import type { WorkersOracle } from '../workers.ts';
 
 export interface FieldsOracle {
   applied(command: Command, changes: readonly Change[]): void;
@@ -21,7 +22,9 @@ interface Parts { readonly spec?: unknown; readonly status?: unknown }
 /** Kinds whose status is counted by a controller, and nobody else. */
 const counted: readonly ResourceName[] = [resources.deployments, resources.replicaSets, resources.jobs];
 
-export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => string): FieldsOracle {
+export function createFieldsOracle(
+  report: Report, nameOf: (peer: PeerId) => string, askedFor: WorkersOracle['askedFor'] = () => false,
+): FieldsOracle {
   function checkPod(command: Command, change: Change, { spec, status }: Changed): void {
     const { key, revision, object, previous } = change;
     const pod = object as Pod, before = previous as Pod, binds = (before.spec.nodeName ?? '') === ''
@@ -35,7 +38,7 @@ export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => str
     }
     if (!status || fenced) return;
     const writer = nameOf(command.id.origin);
-    if (writer !== node && !sameContent(withoutTarget(before), withoutTarget(pod))) {
+    if (writer !== node && !askedFor(node, key) && !sameContent(withoutTarget(before), withoutTarget(pod))) {
       tell(key, revision, `${writer} changed the pod's status, which only its own node may do; the pod is on `
         + `${node === '' ? 'no node' : node}`);
     }
@@ -47,7 +50,7 @@ export function createFieldsOracle(report: Report, nameOf: (peer: PeerId) => str
     if (spec && status) {
       return tell(key, revision, 'one write changed both spec and status, which have different writers');
     }
-    if (status && writer !== name) {
+    if (status && writer !== name && !askedFor(name, key)) {
       tell(key, revision, `${writer} changed the status of node ${name}, which only that node may do`);
     }
   }

@@ -12,6 +12,7 @@ import type { ContainersOracle } from './containers.ts';
 import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
 import { versionsSince } from '../facts/seen.ts';
+import type { WorkersOracle } from '../workers.ts';
 
 export interface DeparturesOracle {
   /** `seen`: up to which revision the leader's actors had seen everything; null: no command of theirs. */
@@ -23,11 +24,11 @@ const isOutOfService = ({ spec }: Node): boolean =>
 
 export function createDeparturesOracle(
   report: Report, containers: Pick<ContainersOracle, 'homeOf'>, nameOf: (peer: PeerId) => string,
-  history: Pick<History, 'objectAt' | 'after'>,
+  history: Pick<History, 'objectAt' | 'after'>, askedFor: WorkersOracle['askedFor'] = () => false,
 ): DeparturesOracle {
   /** Said by the pod's own kubelet. It need not have seen the newest version; a client has. */
   const isFarewell = ({ id, ops: [op] }: Command, { spec }: Pod): boolean =>
-    nameOf(id.origin) === spec.nodeName && op?.op === 'delete' && op.expect?.revision === undefined;
+    op?.op === 'delete' && op.expect?.revision === undefined && (nameOf(id.origin) === spec.nodeName || askedFor(spec.nodeName ?? '', op.key));
 
   return {
     applied(command, seen, changes) {

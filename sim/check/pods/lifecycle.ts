@@ -18,6 +18,7 @@ import { createReportsOracle } from './reports.ts';
 import { createTurnsOracle } from '../controllers/turns.ts';
 import { createProbesOracle } from './probes.ts';
 import type { ProbesOracle } from './probes.ts';
+import type { WorkersOracle } from '../workers.ts';
 
 export interface LifecycleOracle {
   readonly probed: ProbesOracle['probed'];
@@ -31,11 +32,11 @@ export interface LifecycleOracle {
 
 export function createLifecycleOracle(
   report: Report, history: Pick<History, 'objectAt' | 'after'>, containers: Pick<ContainersOracle, 'homeOf'>,
-  nameOf: (peer: PeerId) => string,
+  nameOf: (peer: PeerId) => string, askedFor?: WorkersOracle['askedFor'],
 ): LifecycleOracle {
   const reports = createReportsOracle(report), kept = createKeptOracle(report);
   const environment = createEnvironmentOracle(report, history, containers), turns = createTurnsOracle(report, history);
-  const departures = createDeparturesOracle(report, containers, nameOf, history);
+  const departures = createDeparturesOracle(report, containers, nameOf, history, askedFor);
   const generations = createGenerationsOracle(report, history);
   const probes = createProbesOracle(report);
   return {

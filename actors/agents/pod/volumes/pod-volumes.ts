@@ -16,10 +16,9 @@ import { setUpImageVolume } from './image-volume.ts';
 import { setUpLocalVolume } from './local-data.ts';
 import { createReplicatedMounts } from './replicated-mounts.ts';
 import { syncMachine } from './sync-machine.ts';
-import { createTokenSource } from './tokens.ts';
+import { createTokenSource, signingKeyIdOf } from './tokens.ts';
 import { mountedVolumes, wantedEtcFiles, wantedVolume } from './wanted.ts';
 import type { Wanted } from './wanted.ts';
-import { keyRingOf } from '../../../../cluster/api/access/keys.ts';
 import { awaitedRestore } from '../../../../cluster/state/volume-tasks.ts';
 
 export interface PodVolumes {
@@ -102,11 +101,12 @@ export function createPodVolumes(
     const volumes = mountedVolumes(pod).flatMap((volume) => {
       const state = services.state();
       const result = wantedVolume({
-        pod, volume, state, node: services.self, hasTokenKeys: keyRingOf(state) !== null,
+        pod, volume, state, node: services.self, hasTokenKeys: signingKeyIdOf(state) !== undefined,
         token: (projection) => tokens(pod, volume, projection),
       });
       const error = 'error' in result ? result.error : overBudget(result.call);
-      if (error !== null) fail(volume.name, error);
+      if ('error' in result && result.isPending) errors.set(volume.name, result.error);
+      else if (error !== null) fail(volume.name, error);
       return 'error' in result || error !== null ? [] : result;
     });
     if (podIP === undefined || !writesEtcFiles(services)) return volumes;

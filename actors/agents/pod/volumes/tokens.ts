@@ -1,6 +1,7 @@
-// The ServiceAccount tokens of one pod. The node signs them from its own state, so they rotate without a quorum.
+// The ServiceAccount tokens of one pod. A member signs them from its own state, so they rotate without a quorum.
+// A worker has them signed by a member.
 
-import { keyRingOf } from '../../../../cluster/api/access/keys.ts';
+import { keyRingOf, tokenKeysKey } from '../../../../cluster/api/access/keys.ts';
 import { signPodToken } from '../../../../cluster/api/verbs/tokenrequest.ts';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 import { accountKey, accountName, wantsToken } from '../../../../cluster/objects/service-account.ts';
@@ -11,6 +12,10 @@ import type { TokenProjection, Volume } from '../../../../cluster/objects/volume
 import { get } from '../../../../cluster/state/query.ts';
 import type { PeerServices } from '../../../services.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
+import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
+import type { TokenRequest } from '../../../../cluster/protocol/workers.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { PublicTokenKeys } from '../../../../cluster/workers/keys.ts';
 
 export type TokenSource = (pod: Pod, volume: Volume, projection: TokenProjection) => string | null | Unavailable;
 
@@ -26,8 +31,8 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
 
   return (pod, volume, { audience = '', expirationSeconds = defaultTokenSeconds }) => {
     const state = services.state();
-    const key = keyRingOf(state)?.signing;
-    if (key === undefined) {
+    const keyId = signingKeyIdOf(state);
+    if (keyId === undefined) {
       warn('MissingTokenKeys', 'this cluster has no signing keys, so the pod has no token');
       return null;
     }
@@ -44,9 +49,13 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
     if (isApiAccessVolume(volume) && optedOutAfterAdmission(pod, account)) return null;
 
     const id = `${expirationSeconds} ${audience}`;
-    const last = issued.get(id);
+    const last = issued.get(id), key = keyRingOf(state)?.signing;
     const wallMs = services.wallMs();
     const accountUid = account.metadata.uid;
+    if (key === undefined) {
+      const request = { pod: keyOf(resources.pods, pod), podUid: pod.metadata.uid, audience, expirationSeconds, askedWallMs: wallMs };
+      return fromMember(services, request, accountUid, keyId);
+    }
     if (last?.accountUid === accountUid && last.keyId === key.kid && isFresh(wallMs - last.wallMs, expirationSeconds)) {
       return last.token;
     }
@@ -55,6 +64,18 @@ export function createTokenSource(services: PeerServices, warn: (reason: string,
     issued.set(id, { token, wallMs, accountUid, keyId: key.kid });
     return token;
   };
+}
+
+export const signingKeyIdOf = (state: State): string | undefined =>
+  keyRingOf(state)?.signing.kid ?? get<PublicTokenKeys>(state, tokenKeysKey)?.signingKeyId;
+
+/** A token that is due for renewal stays in use until the next one has come. */
+function fromMember({ signedTokens }: PeerServices, request: TokenRequest, accountUid: string, keyId: string): string | Unavailable {
+  const held = signedTokens?.held(request), isUsable = held?.accountUid === accountUid;
+  if (isUsable && held.keyId === keyId && isFresh(request.askedWallMs - held.askedWallMs, request.expirationSeconds)) return held.token;
+  const problem = signedTokens?.request(request) ?? null;
+  if (isUsable) return held.token;
+  return problem === null ? { error: 'waiting for a member to sign the token', isPending: true } : { error: `failed to fetch token: ${problem}` };
 }
 
 /** Admission can't honour automountServiceAccountToken of an account that is created after its pod. */

@@ -34,4 +34,5 @@ export interface VolumePlan {
 }
 
 /** Why a volume can't be set up yet. It becomes a FailedMount event. */
-export interface Unavailable { readonly error: string }
+/** `isPending`: it is on its way, so there is nothing to warn of. */
+export interface Unavailable { readonly error: string; readonly isPending?: true }

@@ -1,0 +1,78 @@
+// Limits of the protocol between workers and the members that serve them.
+
+export const workerLimits = {
+  /** Workers in one cluster, all of which one member can serve. Kubernetes supports 5,000 nodes. */
+  workersMax: 8_192,
+  /** Members that a worker is told of, voters first. */
+  membersKnownMax: 64,
+
+  heartbeatMs: 2_000,
+  /** A longer reason for not being ready is cut, so that the reasons of all workers fit one frame. */
+  reasonLengthMax: 300,
+  /** An unanswered heartbeat or request is first repeated after this long. The wait doubles up to the second bound. */
+  resendMs: 500,
+  resendMsMax: 4_000,
+  /** A worker moves when its member leaves a heartbeat unanswered for this long. A busy member asks for more. */
+  patienceMs: 2_500,
+  patienceMsPerWorker: 3,
+  /** A worker moves when a fenced pod's lease renewal takes this long, which leaves the lease time for another try. */
+  renewalPatienceMs: 1_500,
+  /** Workers that lose their member spread their next dial over this long for each of them: about one TLS handshake. */
+  spreadMsPerWorker: 4,
+  /** Another member is dialled when one hasn't answered for this long. */
+  dialPatienceMs: 1_000,
+  /** A member must confirm its state with the leader before it answers, which may take an election. */
+  attachPatienceMs: 4_000,
+  /** The pause after every known member has failed. It doubles up to the second bound, plus the spread. */
+  retryMs: 250,
+  retryMsMax: 4_000,
+  /** A worker that has no member for this long runs on its stored objects, and takes the members for dead. */
+  cutOffMs: 3_000,
+
+  /** Workers at one member that wait for it to confirm its state. */
+  attachingMax: 256,
+  /** Workers to which one member sends a first update at once. Each holds up to a window of frames. */
+  syncingMax: 32,
+  /** Updates that a member composes in one event. */
+  updatesPerEvent: 64,
+  /** Objects are sent in chunks of about this size, and this many frames ahead of the acknowledgement. */
+  chunkBytes: 256 * 1024,
+  windowFrames: 4,
+  /** A worker that acknowledges nothing for this long is dropped. */
+  stalledMs: 30_000,
+  /** What all workers get alike is sent at most this often, so that a member sends about 2,000 such updates a second. */
+  sharedIntervalMs: 20,
+  sharedIntervalMsPerWorker: 0.5,
+  /** Changes to shared objects that a member remembers, for workers that resume. */
+  sharedChangesKept: 100_000,
+  /** The encoded complete set is reused for this long, followed by what has changed since. */
+  completeSetKeptMs: 10_000,
+  /** How often a member repeats what is unacknowledged, and reviews absent workers. */
+  tickMs: 250,
+
+  /** Requests of one worker, and of all workers at one member, that are under way. Further ones wait at the worker. */
+  requestsPerWorkerMax: 64,
+  requestsPerMemberMax: 2_048,
+  requestsWaitingMax: 2_048,
+  audienceLengthMax: 4_096,
+  certificateRequestLengthMax: 8_192,
+  /** Time between certificates for one worker. Each costs the member a signature. */
+  certificateIntervalMs: 200,
+
+  /** Members collect changes in the workers that they serve for this long before they tell each other. */
+  reportDelayMs: 50,
+  /** A member's workers count as released when its reports, one for each heartbeat, stop for this long. */
+  reportSilenceMs: 8_000,
+  /** A worker whose connection broke is suspected after this long, unless it has moved. */
+  lostGraceMs: 1_500,
+  /** The same for one whose member failed or released it, which says nothing about the worker. */
+  moveGraceMs: 30_000,
+  /** Both grow by this much for each worker that is looking for a member at the same time. */
+  graceMsPerWorker: 10,
+  suspectMs: 4_000,
+
+  /** A worker's journal is compacted once it is larger than this and than the last snapshot. */
+  journalBytesMin: 256 * 1024,
+  /** A worker stops journalling while this much waits for its disk, and stores everything once the disk is back. */
+  unstoredBytesMax: 64 * 1024 * 1024,
+} as const;

@@ -1,0 +1,75 @@
+// A member's index from a changed object to the workers whose own objects it may affect.
+
+import { splitKey } from '../ids.ts';
+import type { ObjectKey } from '../ids.ts';
+import type { Change } from '../objects/commands.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import type { KubeObject, Pod } from '../objects/types.ts';
+import { list } from '../state/query.ts';
+import type { State } from '../state/state.ts';
+import { everyNode, namingResources, nodesNamedBy, ownSet } from './own-set.ts';
+
+export interface Interests {
+  /** Returns the names of the nodes to look at again, which may include `everyNode`. */
+  advance(changes: readonly Change[]): ReadonlySet<string>;
+  /** The node's own objects now. From now on, a change to any of them names the node. */
+  follow(state: State, node: string): Map<ObjectKey, KubeObject | null>;
+  forget(node: string): void;
+}
+
+export function createInterests(initial: State): Interests {
+  const named = new Map<string, Set<ObjectKey>>(), followers = new Map<ObjectKey, Set<string>>();
+  const followed = new Map<string, ReadonlyMap<ObjectKey, unknown>>();
+  for (const resource of namingResources) {
+    for (const object of list(initial, resource)) for (const node of nodesNamedBy(resource, object)) add(named, node, keyOf(resource, object));
+  }
+
+  function advance(changes: readonly Change[]): ReadonlySet<string> {
+    const nodes = new Set<string>();
+    for (const { type, key, object, previous } of changes) {
+      const { resource } = splitKey(key);
+      if (resource === resources.pods) {
+        nodes.add((object as Pod).spec.nodeName ?? '');
+        continue;
+      }
+      for (const node of followers.get(key) ?? []) nodes.add(node);
+      for (const node of nodesNamedBy(resource, previous)) remove(named, node, key);
+      for (const node of type === 'DELETED' ? [] : nodesNamedBy(resource, object)) {
+        add(named, node, key);
+        nodes.add(node);
+      }
+    }
+    return nodes;
+  }
+
+  function replace(node: string, now: ReadonlyMap<ObjectKey, unknown>): void {
+    const before = followed.get(node);
+    for (const key of before?.keys() ?? []) if (!now.has(key)) remove(followers, key, node);
+    for (const key of now.keys()) if (before?.has(key) !== true && !key.startsWith(podPrefix)) add(followers, key, node);
+    followed.set(node, now);
+  }
+
+  return {
+    advance,
+    follow(state, node) {
+      const found = ownSet(state, node, [...named.get(node) ?? [], ...named.get(everyNode) ?? []].sort());
+      replace(node, found);
+      return found;
+    },
+    forget(node) {
+      replace(node, new Map());
+      followed.delete(node);
+    },
+  };
+}
+
+const podPrefix = `${resources.pods}/`;
+
+function add<Key, Item>(index: Map<Key, Set<Item>>, key: Key, item: Item): void {
+  index.set(key, (index.get(key) ?? new Set<Item>()).add(item));
+}
+
+function remove<Key, Item>(index: Map<Key, Set<Item>>, key: Key, item: Item): void {
+  const items = index.get(key);
+  if (items?.delete(item) === true && items.size === 0) index.delete(key);
+}

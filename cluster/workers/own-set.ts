@@ -1,0 +1,169 @@
+// What one worker gets beyond the shared objects: its own pods and volumes, and what they refer to.
+// A resource without an entry in `rules` never reaches a worker.
+
+import { authorityKey, peerSecrets } from '../api/access/authority.ts';
+import { tokenKeysKey } from '../api/access/keys.ts';
+import { claimsOf, isMirror, namesIn } from '../api/access/podreferences.ts';
+import { objectKey, splitKey } from '../ids.ts';
+import type { ObjectKey, ResourceName } from '../ids.ts';
+import { memoize } from '../memoize.ts';
+import { isFenceLeaseKey } from '../objects/fencing.ts';
+import { listAt, textAt } from '../objects/fields.ts';
+import { floatingIps } from '../objects/floating-ip.ts';
+import type { FloatingIp } from '../objects/floating-ip.ts';
+import { fullName, parseImageName } from '../objects/image-name.ts';
+import { networkConfigKey } from '../objects/network-config.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import { containersOf } from '../objects/pod-containers.ts';
+import { recordKey, storageNodeKey, storageNodes, volumeRecords } from '../objects/replicated-volume.ts';
+import type { VolumeRecord } from '../objects/replicated-volume.ts';
+import { runtimeClassKey } from '../objects/runtime-class.ts';
+import { accountKey, tokenKeysResource } from '../objects/service-account.ts';
+import type { ServiceAccount } from '../objects/service-account.ts';
+import { claimKey, classKey, classNameOf, isClaimBound, localVolumeOf, storage, volumeKey } from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import { imageKey, imageTags, storedImages, tagKey } from '../objects/stored-images.ts';
+import type { ImageTag } from '../objects/stored-images.ts';
+import type { KubeObject, Lease, Pod } from '../objects/types.ts';
+import { taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
+import type { VolumeTask } from '../objects/volume-task.ts';
+import { workerKey, workerRecords } from '../objects/workers.ts';
+import { get, podsOnNode } from '../state/query.ts';
+import { recordOf } from '../state/replicated-volumes.ts';
+import type { State } from '../state/state.ts';
+import { timingsKey } from '../state/timings.ts';
+import { boundVolumeOf, claimOfTask, moveTargetOf } from '../state/volume-tasks.ts';
+import { publicAuthority, publicTokenKeys } from './keys.ts';
+
+/** `refers` and `view` may read only objects that are in the set themselves, because only changes to those are followed. */
+interface Rule<T extends KubeObject> {
+  /** The nodes that get the object because it names them. */
+  nodes?(object: T): readonly string[];
+  /** What a node that gets the object gets with it. */
+  refers?(object: T, state: State): readonly ObjectKey[];
+  /** The object without what this node may not know. */
+  view?(object: T, node: string, state: State): KubeObject;
+}
+
+const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T> = {}): [ResourceName, Rule<KubeObject>] => [resource, given];
+
+const rules = new Map([
+  rule(workerRecords),
+  rule(resources.nodes),
+  rule(resources.pods, { refers: podReferences }),
+  rule(resources.configMaps),
+  rule(resources.secrets),
+  rule(resources.serviceAccounts),
+  rule(splitKey(runtimeClassKey('')).resource),
+  rule(peerSecrets, { view: publicAuthority }),
+  rule(tokenKeysResource, { view: publicTokenKeys }),
+  rule<Lease>(resources.leases, { nodes: (lease) => (isFenceLeaseKey(keyOf(resources.leases, lease)) ? [lease.spec?.holderIdentity ?? ''] : []) }),
+  rule<FloatingIp>(floatingIps, { nodes: () => [everyNode] }),
+  rule<ImageTag>(imageTags, { refers: ({ digest }) => [imageKey(digest)] }),
+  rule(storedImages),
+  rule(storage.classes),
+  rule(storage.claims, { refers: claimReferences }),
+  rule<PersistentVolume>(storage.volumes, { nodes: (volume) => [localVolumeOf(volume)?.node ?? ''], refers: volumeReferences }),
+  rule(storageNodes),
+  rule<VolumeRecord>(volumeRecords, { nodes: nodesOfRecord, refers: ({ metadata }) => [volumeKey(metadata.name)], view: recordView }),
+  rule<VolumeTask>(volumeTasks, { nodes: ({ node }) => [node ?? ''], refers: taskReferences, view: taskView }),
+]);
+
+const startingKeys = (node: string): readonly ObjectKey[] => [
+  workerKey(node), objectKey(resources.nodes, '', node), storageNodeKey(node), networkConfigKey, timingsKey, authorityKey, tokenKeysKey,
+];
+
+/** Stands for all workers among the nodes that an object names. */
+export const everyNode = '*';
+
+/** The resources whose objects may name nodes. Pods are found by the state's own index. */
+export const namingResources: readonly ResourceName[] = [...rules].flatMap(([resource, { nodes }]) => (nodes ? resource : []));
+
+export function nodesNamedBy(resource: ResourceName, object: KubeObject | null): readonly string[] {
+  return object === null ? [] : rules.get(resource)?.nodes?.(object).filter((node) => node !== '') ?? [];
+}
+
+/**
+ * The node's objects in the form in which it may have them. Null stands for one that it would get if it existed.
+ * `named` are the keys of the objects that name the node.
+ */
+export function ownSet(state: State, node: string, named: Iterable<ObjectKey>): Map<ObjectKey, KubeObject | null> {
+  const keys = new Set([...startingKeys(node), ...named, ...podsOnNode(state, node).map(keyOfPod)]);
+  const found = new Map<ObjectKey, KubeObject | null>();
+  for (const key of keys) {
+    const applies = rules.get(splitKey(key).resource), object = get(state, key);
+    if (applies === undefined) continue;
+    found.set(key, object && withoutManagers(applies.view?.(object, node, state) ?? object));
+    if (object !== null) for (const next of applies.refers?.(object, state) ?? []) keys.add(next);
+  }
+  return found;
+}
+
+/** Whether the form in which a worker gets the object can change while its resourceVersion stays the same. */
+export const hasView = (key: ObjectKey): boolean => rules.get(splitKey(key).resource)?.view !== undefined;
+
+const keyOfPod = memoize((pod: Pod) => keyOf(resources.pods, pod));
+
+/** The member records the owners of fields when it takes a worker's write. */
+export const withoutManagers = memoize((object: KubeObject): KubeObject => {
+  const { managedFields, ...metadata } = object.metadata;
+  return managedFields === undefined ? object : { ...object, metadata };
+});
+
+function podReferences(pod: Pod, state: State): readonly ObjectKey[] {
+  if (isMirror(pod)) return [];
+  const inherited = pod.spec.imagePullSecrets === undefined ? get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [] : [];
+  return [...namedByPod(pod), ...inherited.map(({ name = '' }) => objectKey(resources.secrets, pod.metadata.namespace ?? '', name))];
+}
+
+const namedByPod = memoize((pod: Pod): readonly ObjectKey[] => {
+  const { namespace = '' } = pod.metadata, runtimeClass = textAt(pod, 'spec.runtimeClassName');
+  const images = [...containersOf(pod).map(({ image }) => image), ...listAt(pod, 'spec.volumes').map((volume) => textAt(volume, 'image.reference'))];
+  return [
+    accountKey(pod),
+    ...namesIn(pod, 'secret').map((name) => objectKey(resources.secrets, namespace, name)),
+    ...namesIn(pod, 'configMap').map((name) => objectKey(resources.configMaps, namespace, name)),
+    ...claimsOf(pod).map((name) => claimKey(namespace, name)),
+    ...runtimeClass === '' ? [] : [runtimeClassKey(runtimeClass)],
+    ...images.flatMap((image) => parseImageName(image ?? '') ?? []).map((name) => (name.digest ? imageKey(name.digest) : tagKey(fullName(name)))),
+  ];
+});
+
+/** Anyone can create a claim that names a volume, so only a binding counts. */
+function claimReferences(claim: PersistentVolumeClaim): readonly ObjectKey[] {
+  const tasks = (['restore', 'move'] as const).map((action) => taskKey(taskNameFor(action, claim.metadata.uid)));
+  return [classKey(classNameOf(claim)), ...tasks, ...isClaimBound(claim) ? [volumeKey(claim.spec.volumeName ?? '')] : []];
+}
+
+function volumeReferences({ metadata, spec: { claimRef } }: PersistentVolume): readonly ObjectKey[] {
+  return [recordKey(metadata.name), ...claimRef === undefined ? [] : [claimKey(claimRef.namespace, claimRef.name ?? '')]];
+}
+
+function nodesOfRecord({ copies, retired, attachment }: VolumeRecord): readonly string[] {
+  return [...copies, ...retired, attachment].map((each) => each?.node ?? '');
+}
+
+/** A node that only waits for the volume, or has yet to delete a retired copy, has no use for the epoch's key. */
+function recordView(record: VolumeRecord, node: string): VolumeRecord {
+  return record.attachment?.node === node || record.copies.some((copy) => copy.node === node) ? record : { ...record, key: '' };
+}
+
+function taskReferences(task: VolumeTask): readonly ObjectKey[] {
+  const claims = [task.claim, ...task.action === 'move' ? [moveTargetOf(task)] : []];
+  return claims.map(({ namespace, name }) => claimKey(namespace, name));
+}
+
+/** A restore runs wherever its claim is mounted. */
+export function runsTask(task: VolumeTask, node: string, state: State): boolean {
+  if (task.action !== 'restore') return task.node === node;
+  const volume = boundVolumeOf(state, claimOfTask(state, task));
+  return volume !== null && (localVolumeOf(volume) ?? recordOf(state, volume.metadata.name)?.attachment)?.node === node;
+}
+
+function taskView(task: VolumeTask, node: string, state: State): VolumeTask {
+  return task.action === 'move' || runsTask(task, node, state) ? task : { ...task, repository: null };
+}
+
+/** The stored object as this node sees it. */
+export const viewFor = (key: ObjectKey, object: KubeObject, node: string, state: State): KubeObject =>
+  withoutManagers(rules.get(splitKey(key).resource)?.view?.(object, node, state) ?? object);

@@ -1,0 +1,191 @@
+// What a worker may write: what the node authorizer and NodeRestriction allow a kubelet, and its own part of Shoal's
+// records. A resource without an entry in `rules` can't be written.
+//
+// An update is rebuilt from the stored object and the fields that the rule opens, and expects the version that was checked.
+
+import { forbiddenLabels } from '../api/admission/noderestriction.ts';
+import { sameContent } from '../canonical.ts';
+import { splitKey, uid } from '../ids.ts';
+import type { ResourceName } from '../ids.ts';
+import { limits } from '../limits.ts';
+import { fencingLimits } from '../limits/fencing.ts';
+import type { Op, Refusal } from '../objects/commands.ts';
+import { fencedPodAnnotation, fenceLeaseKey, leasedVolumesOf } from '../objects/fencing.ts';
+import { at, withAt, withoutAt } from '../objects/fields.ts';
+import { floatingIps } from '../objects/floating-ip.ts';
+import type { FloatingIp } from '../objects/floating-ip.ts';
+import { dataAnnotation, usedBytesAnnotation } from '../objects/local-data.ts';
+import { owningPeer } from '../objects/node-network.ts';
+import { expectSame, keyOf, resources } from '../objects/objects.ts';
+import { storageNodes, volumeRecords } from '../objects/replicated-volume.ts';
+import type { VolumeRecord } from '../objects/replicated-volume.ts';
+import { localDataFinalizer, localVolumeOf, storage } from '../objects/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../objects/storage.ts';
+import type { KubeEvent, KubeObject, Lease, Node, Pod } from '../objects/types.ts';
+import { isFinished, volumeTasks } from '../objects/volume-task.ts';
+import type { VolumeTask } from '../objects/volume-task.ts';
+import { isWorkerNode } from '../objects/workers.ts';
+import type { WorkerRecord } from '../objects/workers.ts';
+import { leaseTermsOf } from '../state/fencing.ts';
+import { get, podsOnNode } from '../state/query.ts';
+import { alreadyExists, notFound, unexpected } from '../state/refusals.ts';
+import { withRestoredSettings } from '../state/restore.ts';
+import type { State } from '../state/state.ts';
+import { unfinishedTask } from '../state/volume-tasks.ts';
+import { withEarlierEvent } from './events.ts';
+import { runsTask, viewFor } from './own-set.ts';
+import { isAddressCheck, isAttachmentReport, isCopyReport, isStorageReport, isTaskProgress } from './shapes.ts';
+import { invalidity } from './validation.ts';
+
+interface Writer { readonly state: State; readonly node: string; readonly peer: string }
+
+interface Rule<T extends KubeObject> {
+  /** Whether the object, as stored or as it is to be created, is this worker's to write. */
+  owns(object: T, writer: Writer): boolean;
+  readonly creates?: true;
+  readonly deletes?: true;
+  /** The fields that an update may change. Without any, there are no updates. */
+  readonly fields?: readonly string[];
+  /** Whether the result is allowed. `old` is null for a new object. The types of the API's kinds have been checked. */
+  allows?(object: T, old: T | null, writer: Writer): boolean;
+}
+
+const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T>): [ResourceName, Rule<KubeObject>] => [resource, given];
+const hasOwnName = ({ metadata }: KubeObject, { node }: Writer): boolean => metadata.name === node && metadata.namespace === undefined;
+
+const rules = new Map([
+  rule<Node>(resources.nodes, {
+    owns: hasOwnName, creates: true, fields: ['metadata.labels', 'metadata.annotations', 'status'], allows: allowsNode,
+  }),
+  rule<Pod>(resources.pods, {
+    owns: (pod, { node }) => pod.spec.nodeName === node, deletes: true, fields: ['status', 'metadata.deletionGracePeriodSeconds'], allows: allowsPod,
+  }),
+  rule<KubeEvent>(resources.events, { owns: (event, { node }) => event.reportingInstance === node, creates: true }),
+  rule<Lease>(resources.leases, {
+    owns: (lease, writer) => leasedPod(lease, writer) !== undefined, creates: true, fields: ['metadata.annotations', 'spec'], allows: allowsLease,
+  }),
+  rule<PersistentVolume>(storage.volumes, {
+    owns: (volume, { node }) => localVolumeOf(volume)?.node === node, fields: ['metadata.annotations', 'metadata.finalizers'], allows: allowsVolume,
+  }),
+  rule<PersistentVolumeClaim>(storage.claims, {
+    owns: isRestoredBy, fields: ['metadata.annotations'], allows: (claim, old) => changesOnly(claim, old, (name) => name === 'shoal.dev/restored-at'),
+  }),
+  rule(storageNodes, { owns: hasOwnName, creates: true, fields: ['problem', 'freeBytes'], allows: isStorageReport }),
+  rule<VolumeRecord>(volumeRecords, {
+    owns: ({ copies, retired, attachment }, { node }) => [...copies, ...retired, attachment].some((each) => each?.node === node),
+    fields: ['copies', 'attachment', 'retired'], allows: allowsRecord,
+  }),
+  rule<VolumeTask>(volumeTasks, {
+    owns: (task, { node, state }) => runsTask(task, node, state),
+    fields: ['phase', 'node', 'attempts', 'message', 'finishedAt', 'saved', 'repository'], allows: allowsTask,
+  }),
+  rule<FloatingIp>(floatingIps, {
+    owns: ({ phase, holders }, { node }) => phase === 'checking' && holders.includes(node), fields: ['phase', 'usedBy'], allows: isAddressCheck,
+  }),
+]);
+
+/** The operation to submit for the worker, or why it is refused. */
+export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Refusal {
+  const writer = { state, node: worker.metadata.name, peer: worker.peer }, { key } = op;
+  const { resource } = splitKey(key), applies = rules.get(resource), stored = get(state, key);
+  const forbidden = (why: string): Refusal =>
+    ({ reason: 'Forbidden', key, message: `worker ${writer.node} may not ${op.op} ${key}: ${why}` });
+  const isOpen = op.op === 'create' ? applies?.creates : op.op === 'delete' ? applies?.deletes : op.op === 'update' && applies?.fields;
+  if (applies === undefined || !isOpen) return forbidden('no node may');
+
+  if (op.op === 'create') {
+    const { object } = op, problem = invalidity(key, object, null);
+    if (problem !== null) return problem;
+    if (!applies.owns(object, writer)) return forbidden('it is not its own');
+    if (!hasPlainMetadata(object) || applies.allows?.(object, null, writer) === false) return forbidden('it has a value that is not for a node to set');
+    if (stored !== null) return alreadyExists(key);
+    if (resource === resources.events) return withEarlierEvent(state, object as KubeEvent);
+    return resource === resources.nodes ? { ...op, object: withRestoredSettings(state, object as Node & { metadata: { labels: object } }) } : op;
+  }
+
+  if (stored === null) return notFound(key);
+  const conflict = unexpected(key, stored, op.expect ?? {});
+  if (!applies.owns(stored, writer)) return conflict === null ? forbidden('it is not its own') : { ...forbidden('it is no longer its own'), reason: 'Conflict' };
+  if (conflict !== null) return conflict;
+  // A pod never changes its node, nor a lease its pod. Renewals that overtake each other must not conflict.
+  const expect = op.expect?.revision === undefined && (op.op === 'delete' || resource === resources.leases)
+    ? { uid: uid(stored.metadata.uid) } : expectSame(stored);
+  if (op.op === 'delete') return { op: 'delete', key, expect };
+
+  const fields = applies.fields ?? [], object = withFields(stored, op.object, fields);
+  const given = withAt(op.object, 'metadata.resourceVersion', stored.metadata.resourceVersion);
+  if (!sameContent(withFields(viewFor(key, stored, writer.node, state), given, fields), given)) return forbidden(`it may change only ${fields.join(', ')}`);
+  const problem = invalidity(key, object, stored);
+  if (problem !== null) return problem;
+  return applies.allows?.(object, stored, writer) === false ? forbidden('it has a value that is not for a node to set') : { op: 'update', key, object, expect };
+}
+
+function withFields(base: KubeObject, from: KubeObject, fields: readonly string[]): KubeObject {
+  return fields.reduce((object, path) => {
+    const value = at(from, path);
+    if (sameContent(value, at(object, path))) return object;
+    return value === undefined ? withoutAt(object, path) : withAt(object, path, value);
+  }, base);
+}
+
+const plainMetadata: readonly string[] = ['name', 'namespace', 'uid', 'resourceVersion', 'creationTimestamp', 'labels', 'annotations'];
+const hasPlainMetadata = ({ metadata }: KubeObject): boolean =>
+  metadata.uid.length <= limits.uidLengthMax && Object.keys(metadata).every((name) => plainMetadata.includes(name));
+
+function changesOnly(object: KubeObject, old: KubeObject | null, isOpen: (annotation: string) => boolean): boolean {
+  const now = object.metadata.annotations ?? {}, before = old?.metadata.annotations ?? {};
+  return [...Object.keys(now), ...Object.keys(before)].every((name) => now[name] === before[name] || isOpen(name));
+}
+
+/** With an API port, its address would become an endpoint of the Service `kubernetes`, and get other pods' tokens. */
+function allowsNode(node: Node, old: Node | null, { peer }: Writer): boolean {
+  return owningPeer(node) === peer && isWorkerNode(node) && node.metadata.annotations?.['shoal.dev/api-port'] === undefined
+    && forbiddenLabels(node, old).length === 0 && (old !== null || sameContent(node.spec, {}));
+}
+
+function allowsPod(pod: Pod, old: Pod | null): boolean {
+  const { deletionGracePeriodSeconds: grace, deletionTimestamp } = pod.metadata;
+  return (grace === old?.metadata.deletionGracePeriodSeconds || (grace === 0 && deletionTimestamp !== undefined))
+    && sameContent(at(pod, 'status.resourceClaimStatuses'), at(old, 'status.resourceClaimStatuses'));
+}
+
+function leasedPod(lease: Lease, { state, node }: Writer): Pod | undefined {
+  const key = keyOf(resources.leases, lease);
+  return podsOnNode(state, node).find(({ metadata }) => fenceLeaseKey(metadata.uid) === key);
+}
+
+/** A lease holds up the failover of its pod and volumes, so it names only the worker's own, and for a bounded time. */
+function allowsLease(lease: Lease, old: Lease | null, writer: Writer): boolean {
+  const pod = leasedPod(lease, writer), terms = pod && leaseTermsOf(writer.state, pod);
+  return pod !== undefined && lease.spec?.holderIdentity === writer.node
+    && lease.metadata.annotations?.[fencedPodAnnotation] === `${pod.metadata.namespace}/${pod.metadata.name}`
+    && leasedVolumesOf(lease).every((volume) => terms?.volumes.includes(volume) === true || (old !== null && leasedVolumesOf(old).includes(volume)))
+    && (lease.spec.leaseDurationSeconds ?? 0) <= fencingLimits.leaseSecondsMax;
+}
+
+function allowsVolume(volume: PersistentVolume, old: PersistentVolume | null): boolean {
+  const before = old?.metadata.finalizers ?? [], now = volume.metadata.finalizers ?? [];
+  return changesOnly(volume, old, (name) => [dataAnnotation, usedBytesAnnotation, 'shoal.dev/deleting-data-since'].includes(name))
+    && (sameContent(now, before) || sameContent(now, before.filter((name) => name !== localDataFinalizer)));
+}
+
+function isRestoredBy(claim: PersistentVolumeClaim, { state, node }: Writer): boolean {
+  const task = unfinishedTask(state, 'restore', claim.metadata.uid);
+  return task !== null && runsTask(task, node, state);
+}
+
+/** Its own reports, and the removal of its own retired copies. */
+function allowsRecord(record: VolumeRecord, old: VolumeRecord | null, { node }: Writer): boolean {
+  if (old === null || !Array.isArray(record.copies) || !Array.isArray(record.retired)) return false;
+  const copies = old.copies.map((copy, index) => (copy.node === node ? { ...copy, report: at(record.copies[index], 'report') ?? null } : copy));
+  const attachment = old.attachment?.node === node ? { ...old.attachment, report: at(record.attachment, 'report') ?? null } : old.attachment;
+  const retired = old.retired.filter((copy) => copy.node !== node || record.retired.some((kept) => sameContent(kept, copy)));
+  return sameContent([record.copies, record.attachment, record.retired], [copies, attachment, retired])
+    && copies.every((copy) => copy.node !== node || isCopyReport(copy.report)) && (attachment?.node !== node || isAttachmentReport(attachment.report));
+}
+
+function allowsTask(task: VolumeTask, old: VolumeTask | null, { node }: Writer): boolean {
+  const repository = at(task, 'repository');
+  return (old?.phase === 'running' || old?.phase === 'uploading') && isTaskProgress(task) && task.node === node
+    && (sameContent(repository, at(old, 'repository')) || (repository === null && isFinished(task)));
+}

@@ -1,0 +1,82 @@
+// Workers in the simulated world: which machines are workers, and how one becomes a member.
+
+import type { PeerConfig } from '../../actors/core/core.ts';
+import type { Worker } from '../../actors/workers/worker.ts';
+import { resourceName } from '../../cluster/ids.ts';
+import type { DiskPort, DiskRecovery, WorkerLinks } from '../../cluster/ports.ts';
+import { workerTokenSecret } from '../../cluster/workers/tokens.ts';
+import type { FaultPlan } from '../faults/plan.ts';
+import type { Life, Machine, MachineWorld } from './machine.ts';
+import { keyOf, resources } from '../../cluster/objects/objects.ts';
+import type { Pod } from '../../cluster/objects/types.ts';
+import { podsOnNode } from '../../cluster/state/query.ts';
+import type { History } from '../check/facts/history.ts';
+import type { Report } from '../check/oracle.ts';
+import { isLarge } from '../ports/once.ts';
+
+export const workerToken = { id: 'worker', secret: 'qrstuvwxyzabcdef' } as const;
+
+/** The last machines of a plan are its workers. */
+export const startsAsWorker = ({ peers, workers = 0 }: FaultPlan, number: number): boolean => number > peers - workers;
+
+/** Like the real program, a worker forgets its token once it has stored its objects, and a promoted one uses its own. */
+export function withWorkers(config: PeerConfig, plan: FaultPlan, machine: Machine, recovery: DiskRecovery, door: () => string): PeerConfig {
+  if (plan.workers === undefined) return config;
+  if (machine.isWorker) {
+    const hasObjects = recovery.snapshot !== null || recovery.log.entries.length > 0;
+    return { ...config, founding: [], join: hasObjects && !machine.blank ? null : { address: door(), token: `${workerToken.id}.${workerToken.secret}` } };
+  }
+  if (machine.promotion) return { ...config, founding: [], join: machine.promotion };
+  const token = { resource: resourceName('core/secrets'), object: workerTokenSecret(workerToken, Date.UTC(2100, 0, 1)) };
+  return config.founding.length === 0 ? config : { ...config, founding: [...config.founding, token] };
+}
+
+/** The worker has stopped in order to join as a member. */
+export function becomeMember(machine: Machine, worker: Worker): void {
+  machine.disk.wipe();
+  Object.assign(machine, { isWorker: false, promotion: worker.promotion(), blank: true, rejoins: true });
+}
+
+export function workerDisk(disk: DiskPort, { plan, checker }: MachineWorld, name: string): DiskPort {
+  // Thousands of copies of every Node don't fit one process, so a worker of a large world joins again after a restart.
+  if (isLarge(plan.peers)) return { ...disk, write: ({ token }) => disk.write({ token, entries: [] }), saveSnapshot: () => undefined };
+  return {
+    ...disk,
+    write(write) {
+      for (const { data } of write.entries) checker().workers?.reaches(name, data, 'disk');
+      disk.write(write);
+    },
+    saveSnapshot(meta, chunks, keepFrom) {
+      const all = [...chunks];
+      for (const chunk of all) checker().workers?.reaches(name, chunk, 'disk');
+      disk.saveSnapshot(meta, all, keepFrom);
+    },
+  };
+}
+
+export function workerLinks(links: WorkerLinks, world: MachineWorld, machine: Machine): WorkerLinks {
+  return {
+    ...links,
+    send(to, frame) {
+      if (!machine.fuse.passes('network')) return;
+      if (machine.isWorker) world.checker().workers?.sent(machine.name, frame);
+      links.send(to, frame);
+    },
+  };
+}
+
+/** Returns the check that follows each event of a worker: it holds exactly the pods that were its own at its revision. */
+export function createWorkerCheck(report: Report, history: History, peers: number): (name: string, life: Life) => void {
+  const revisions = new WeakMap<Life, number>();
+  return (name, life) => {
+    const state = life.peer.state(), { revision } = state, before = revisions.get(life) ?? 0;
+    if (revision === before) return;
+    revisions.set(life, revision);
+    if (revision < before) report('workers-follow', `${name} went back from revision ${before} to ${revision}`);
+    if (isLarge(peers) || revision > history.applied()) return;
+    const held = podsOnNode(state, name).map((pod) => `${keyOf(resources.pods, pod)}@${pod.metadata.resourceVersion}`).sort();
+    const own = [...history.listAt(`${resources.pods}/`, revision)]
+      .filter(([key]) => (history.objectAt(key, revision) as Pod | null)?.spec.nodeName === name).map(([key, version]) => `${key}@${version}`).sort();
+    if (held.join() !== own.join()) report('workers-follow', `at revision ${revision}, ${name} holds [${held.join(', ')}]; expected [${own.join(', ')}]`);
+  };
+}
