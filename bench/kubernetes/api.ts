@@ -14,6 +14,8 @@ import type { Field, Http2Connection, Method } from '../http2.ts';
 export interface Api {
   /** Throws unless the status is 2xx, so failures can't pass for speed. PATCH sends a merge patch. */
   call(method: Method, path: string, body?: object): Promise<Buffer>;
+  /** A server-side apply. */
+  apply(path: string, body: object): Promise<Buffer>;
   /** Resolves once the watch is open. `done` resolves when `isLast` accepts an event's JSON text. */
   watch(path: string, isLast: (event: string) => boolean): Promise<{ readonly done: Promise<void> }>;
   close(): void;
@@ -35,19 +37,20 @@ export async function openApi(kubeconfig: string): Promise<Api> {
   const common: Field[] = [[names.accept, 'application/json'], ['user-agent', userAgent], ...Object.entries(headers)];
   // Kubernetes allows 100 streams on a connection, so each call takes the least busy one.
   const leastBusy = (): Lane => lanes.reduce((best, lane) => (lane.calls < best.calls ? lane : best));
+  async function send(method: Method, path: string, type: string, body?: object): Promise<Buffer> {
+    const fields: Field[] = [[names.authority, url.host], [names.path, prefix + path], ...common];
+    if (body !== undefined) fields.push([names.contentType, type]);
+    const bytes = body === undefined ? null : Buffer.from(JSON.stringify(body));
+    const lane = leastBusy();
+    lane.calls += 1;
+    const reply = await lane.connection.call(headerBlock(method, 'https', fields), bytes);
+    lane.calls -= 1;
+    if (reply.status >= 200 && reply.status < 300) return reply.body;
+    throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
+  }
   return {
-    async call(method, path, body) {
-      const fields: Field[] = [[names.authority, url.host], [names.path, prefix + path], ...common];
-      const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-      if (body !== undefined) fields.push([names.contentType, type]);
-      const bytes = body === undefined ? null : Buffer.from(JSON.stringify(body));
-      const lane = leastBusy();
-      lane.calls += 1;
-      const reply = await lane.connection.call(headerBlock(method, 'https', fields), bytes);
-      lane.calls -= 1;
-      if (reply.status >= 200 && reply.status < 300) return reply.body;
-      throw new Error(`${method} ${path}: ${reply.status} ${reply.body.toString()}`);
-    },
+    call: (method, path, body) => send(method, path, method === 'PATCH' ? 'application/merge-patch+json' : 'application/json', body),
+    apply: (path, body) => send('PATCH', `${path}?fieldManager=shoal-bench`, 'application/apply-patch+yaml', body),
     async watch(path, isLast) {
       const signal = AbortSignal.timeout(watchTimeoutMs);
       async function open(version: string): Promise<IncomingMessage> {

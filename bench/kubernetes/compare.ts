@@ -63,11 +63,12 @@ async function* measure(part: string, other: Side, options: Options): AsyncGener
   if (workload === undefined) {
     return yield* part === 'memory' ? compareMemory(options.runtime) : compareThroughput(options.rounds);
   }
-  const shoal = await (workload.needsNode ? startShoalNode(options.runtime) : startShoalPeers(options.follower === true));
+  const { runtime = options.runtime } = workload, suffix = workload.needsNode ? `, on ${runtime}` : '';
+  const shoal = await (workload.needsNode ? startShoalNode(runtime) : startShoalPeers(options.follower === true));
   try {
     for (let round = 0; round < (options.rounds ?? workload.rounds); round += 1) {
       const ours = await shoal.run(part), theirs = await other.run(part);
-      yield* ours.map(({ row, value }, n) => ({ row, shoal: value, other: theirs[n]?.value ?? Number.NaN }));
+      yield* ours.map(({ row, value }, n) => ({ row: row + suffix, shoal: value, other: theirs[n]?.value ?? Number.NaN }));
     }
   } finally {
     await shoal.close();

@@ -18,6 +18,8 @@ export interface Setup {
 export interface Workload {
   /** It runs containers or uses Services, so Shoal's side needs root. It runs in the node's network namespace. */
   readonly needsNode: boolean;
+  /** Shoal's node runs on this, whatever `--runtime` says. */
+  readonly runtime?: 'docker';
   readonly rounds: number;
   run(setup: Setup): Promise<readonly Figure[]>;
 }
