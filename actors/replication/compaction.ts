@@ -7,6 +7,7 @@
 // next one is due when the log has grown by as much as the last one's size.
 
 import { limits } from '../../cluster/limits.ts';
+import { memoryLimits } from '../../cluster/limits/memory.ts';
 import type { Index } from '../../cluster/ids.ts';
 import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
 import { encodeChunks } from '../../cluster/state/snapshot.ts';
@@ -18,6 +19,8 @@ export interface Compaction {
   applied(entry: Entry): void;
   /** Between events: begins a snapshot if one is due. */
   review(): void;
+  /** Little is being written: begins a snapshot early, so that the log's entries leave memory. */
+  quiet(): void;
   /** The disk has the snapshot of this index. */
   saved(at: Index): void;
   /** The whole state was replaced by a snapshot, which is on disk. */
@@ -67,6 +70,10 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
       bytes += entry.data.length;
     },
     review() { if (due()) begin(); },
+    quiet() {
+      const isLong = entries >= memoryLimits.quietLogEntries || bytes >= memoryLimits.quietLogBytes;
+      if (under === null && isLong && entries >= core.state.objects.size) begin();
+    },
     saved(at) { if (under?.index === at) under = null; },
     replaced(size) {
       under = null;

@@ -29,6 +29,7 @@ import { createBacklog } from './backlog.ts';
 import type { Batch } from './commands.ts';
 import { createCompaction } from './compaction.ts';
 import type { Core } from '../core/core.ts';
+import { expireHistory } from './history.ts';
 import { traceLeaderChanges } from './leader-changes.ts';
 import { createWriteTimes } from './write-times.ts';
 import { createSnapshots } from './snapshots.ts';
@@ -110,6 +111,8 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
   const snapshots = createSnapshots(core, metaNow), encoding = new Set<PeerId>();
   const { changesKept } = core.config.logBounds ?? {};
   if (changesKept !== undefined) keepChanges(core.state, changesKept);
+  // Simulated peers have no process of their own, and share one copy of their history.
+  if (core.config.process !== undefined) expireHistory(core, compaction.quiet);
 
   const backlog = createBacklog(commit, (work) => core.arm('log/apply', 0, () => asStep(work)));
   /** While a large snapshot is decoded, the log stands still: nothing may be stored before the snapshot is known to be good. */

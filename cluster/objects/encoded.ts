@@ -13,7 +13,9 @@
 import { limits } from '../limits.ts';
 
 interface Block {
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
+  /** Calls of `dropUnusedTexts` since it was last read or written. */
+  unused: number;
   /** Up to here it is written. */
   end: number;
   /** Bytes of texts that may still be asked for. */
@@ -83,8 +85,23 @@ export function forget(object: object): void {
 /** Bytes of texts that are kept now. */
 export const keptBytes = (): number => blocks.reduce((sum, { live }) => sum + live, 0);
 
-const textAt = ({ block, at, length }: Place): string =>
-  decoder.decode(block.bytes.subarray(at, at + length));
+/** Frees the blocks that were not used during this many of the latest calls. */
+export function dropUnusedTexts(calls: number): void {
+  for (const block of [...blocks]) {
+    block.unused += 1;
+    if (block.unused <= calls) continue;
+    // Objects still point at the block, so it lets go of its bytes.
+    block.round += 1;
+    block.bytes = new Uint8Array(0);
+    blocks.splice(blocks.indexOf(block), 1);
+    if (block === current) current = null;
+  }
+}
+
+function textAt({ block, at, length }: Place): string {
+  block.unused = 0;
+  return decoder.decode(block.bytes.subarray(at, at + length));
+}
 
 /** Null: there is no room for it. */
 function keep(text: string, inList: boolean): Place | null {
@@ -101,6 +118,7 @@ function written(block: Block, text: string): Place | null {
   if (text.length > block.bytes.length - at) return null;
   const { read, written: length } = encoder.encodeInto(text, block.bytes.subarray(at));
   if (read < text.length) return null;
+  block.unused = 0;
   block.end += length;
   block.live += length;
   return { block, round: block.round, at, length };
@@ -122,7 +140,7 @@ function emptied(inList: boolean): Block | null {
 function added(): Block {
   // Nobody shares it, but memory that could be shared is none that V8 collects garbage in haste for.
   const bytes = new Uint8Array(new SharedArrayBuffer(limits.encodedBlockBytes));
-  const block = { bytes, end: 0, live: 0, round: 0 };
+  const block = { bytes, unused: 0, end: 0, live: 0, round: 0 };
   blocks.push(block);
   return block;
 }

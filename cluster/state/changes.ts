@@ -44,6 +44,13 @@ export class Changes {
     return new Changes(all.slice(cut), (all[cut - 1] as Change).revision, this.kept);
   }
 
+  /** Without those up to this revision, except for the newest `keptMin`. */
+  without(upTo: Revision, keptMin: number): Changes {
+    const cut = Math.min(lowerBound(this.#all, ({ revision: at }) => (at <= upTo ? -1 : 1)), this.#count - keptMin);
+    if (cut <= 0) return this;
+    return new Changes(this.#all.slice(cut, this.#count), (this.#all[cut - 1] as Change).revision, this.kept);
+  }
+
   /** Those after this revision, oldest first. */
   after(seen: Revision): readonly Change[] {
     const first = lowerBound(this.#all, ({ revision: at }) => (at <= seen ? -1 : 1));

@@ -26,5 +26,11 @@ export function keepChanges(state: State, count: number): void {
   moveOn(state, next);
 }
 
+/** Watches can no longer start before this revision, unless their changes are among the newest `keptMin`. */
+export function forgetChanges(state: State, upTo: Revision, keptMin: number): void {
+  const contents = contentsOf(state), changes = contents.changes.without(upTo, keptMin);
+  if (changes !== contents.changes) moveOn(state, { ...contents, changes });
+}
+
 /** The lowest revision that a watch can start after. */
 export const oldestWatchable = (state: State): Revision => contentsOf(state).changes.forgotten;

@@ -7,7 +7,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
-import { makeAhead } from '../../cluster/api/discovery/openapi/definitions.ts';
 import type { Description, Descriptions } from '../../cluster/protocol/request.ts';
 
 const library = '@kubernetes/client-node';
@@ -50,17 +49,6 @@ function findLibrary(): { readonly edition: string; readonly folder: string } {
   const dist = dirname(createRequire(import.meta.url).resolve(library));
   const { version } = JSON.parse(readFileSync(join(dist, '..', 'package.json'), 'utf8')) as { version: string };
   return { edition: `${library} ${version}`, folder: join(dist, 'gen', 'models') };
-}
-
-/** Makes what OpenAPI documents are made of, one definition at a time; stops by itself. */
-export function makeDefinitionsAhead(): void {
-  const descriptions = installedDescriptions();
-  if (descriptions === null) return;
-  const steps = makeAhead(descriptions);
-  const timer = setInterval(() => {
-    if (steps.next().done === true) clearInterval(timer);
-  }, 20);
-  timer.unref();
 }
 
 function describe(definition: string, read: (model: string) => Description | null): Description | null {

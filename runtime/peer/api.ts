@@ -7,7 +7,6 @@ import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certifica
 import type { Trust } from '../../cluster/api/certificates/trust.ts';
 import { floatingIpSettingsOf } from '../../cluster/state/floating-ips.ts';
 import { adminCertificate, keepTrust, servingCertificate } from './authority.ts';
-import { makeDefinitionsAhead } from '../api/descriptions.ts';
 import { renewalMs } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
 import { withRoom } from '../host/room.ts';
@@ -92,7 +91,6 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     issuedAtMs = Date.now();
     if (listening) return log('renewed the certificates of the API and of the kubeconfig');
     listening = true;
-    makeDefinitionsAhead();
     log(`API on ${ownServer(settings)}`);
   }
 

@@ -21,6 +21,7 @@ import { atLevel } from '../host/logging.ts';
 import type { LogLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
 import { initialNetworkConfig, storedPodRange } from './network-settings.ts';
+import { releaseMemoryWhenIdle } from '../host/idle-memory.ts';
 import { countBuffersWithHeap, releaseStartupMemory } from '../host/node-flags.ts';
 import { createAuthority } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
@@ -111,6 +112,7 @@ export async function startPeer(dir: string, given: Settings,
     }
   };
   releaseStartupMemory();
+  const stopReleasingMemory = releaseMemoryWhenIdle();
   const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
@@ -131,6 +133,7 @@ export async function startPeer(dir: string, given: Settings,
       peer.retire();
       await ended.promise;
       events.shut();
+      stopReleasingMemory();
       imageStore.close();
       await Promise.all([host.close(), api.close().then(() => Promise.all([clients.close(), network.close()]))]);
       outbound.close();

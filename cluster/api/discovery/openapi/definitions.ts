@@ -7,7 +7,7 @@
 
 import { assert, unreachable } from '../../../assert.ts';
 import { flat } from '../../kinds/schema.ts';
-import { definitionNames, definitionOf, groupVersionsOfTables } from '../../kinds/table.ts';
+import { definitionOf, groupVersionsOfTables } from '../../kinds/table.ts';
 import type { Definition, Field, FieldType, Scalar } from '../../kinds/table.ts';
 import type { Descriptions } from '../../../protocol/request.ts';
 
@@ -38,16 +38,13 @@ export function definitionsOf(
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/**
- * Makes all definitions, one a step, ahead of the first who asks: a document of all the core kinds made at
- * once would hold up everything else for longer than a heartbeat may wait.
- */
-export function* makeAhead(descriptions: Descriptions): Generator<void> {
-  for (const generation of [3, 2] as const) {
-    for (const name of definitionNames()) {
-      pieceOf(name, generation, descriptions);
-      yield;
-    }
+/** Makes what `definitionsOf` needs, and pauses after each definition that wasn't made before. */
+export function* makeDefinitions(names: readonly string[], generation: Generation, descriptions: Descriptions | null): Generator<void> {
+  const needed = new Set(names);
+  for (const name of needed) {
+    const made = pieces.size;
+    for (const other of pieceOf(name, generation, descriptions).refers) needed.add(other);
+    if (pieces.size !== made) yield;
   }
 }
 

@@ -10,7 +10,7 @@ import { versionInfo } from '../../model/version.ts';
 import type { GroupVersion, Registry } from '../../routing/registry.ts';
 import { documentPart } from './binary.ts';
 import { customNames, customTexts } from './custom.ts';
-import { definitionsOf } from './definitions.ts';
+import { definitionsOf, makeDefinitions } from './definitions.ts';
 import type { Document, Generation } from './definitions.ts';
 import { namesOfPaths, pathsOf } from './paths.ts';
 
@@ -58,12 +58,13 @@ type Definition = readonly [name: string, text: string];
 function* definitionsText(groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null): Slices {
   let comma = '';
   for (const batch of definitionBatches(groups, generation, descriptions)) {
-    yield comma + batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
-    comma = ',';
+    const members = batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
+    yield members === '' ? '' : comma + members;
+    if (members !== '') comma = ',';
   }
 }
 
-/** All definitions that these groups need, sorted by name, about one slice at a time. No batch is empty. */
+/** All definitions that these groups need, sorted by name, about one slice at a time. A batch may be empty. */
 function* definitionBatches(
   groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null,
 ): Generator<readonly Definition[], void, void> {
@@ -72,6 +73,7 @@ function* definitionBatches(
     customNames(resource).forEach((name, at) => makers.set(name, () => customTexts(resource, generation, descriptions)[at]?.[1] ?? '{}'));
   }
   const builtIn = new Set(groups.flatMap(namesOfPaths).filter((name) => !makers.has(name)));
+  yield* makeDefinitions([...builtIn], generation, descriptions).map(() => []);
   for (const [name, text] of definitionsOf([...builtIn], generation, descriptions)) makers.set(name, () => text);
   let batch: Definition[] = [], size = 0;
   for (const [name, make] of [...makers].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -83,7 +85,7 @@ function* definitionBatches(
     batch = [];
     size = 0;
   }
-  if (batch.length > 0) yield batch;
+  yield batch;
 }
 
 /** Of the built-in definitions, by name. */

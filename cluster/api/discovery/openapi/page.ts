@@ -51,7 +51,7 @@ export function openapiPage(
     const type = { 'content-type': protobufGiven, 'cache-control': 'no-cache, private' };
     return { status: 200, headers: { ...type, ...headers }, body: '', rest: documentV2Binary(registry, descriptions) };
   }
-  if (!isIndex) return documentResponse(documentV2(registry, descriptions), registry.all(), headers);
+  if (!isIndex) return documentResponse(documentV2(registry, descriptions), registry.all(), descriptions, headers);
   const answer = respond(200, index(registry, others, descriptions), plainJson);
   return { ...answer, headers: { ...answer.headers, ...headers } };
 }
@@ -70,13 +70,15 @@ function documentPage(
   };
   const headers = { etag, vary: 'Accept', ...kept };
   if (request.headers['if-none-match'] === etag) return { status: 304, headers, body: '' };
-  return documentResponse(documentV3(each, descriptions), each.kinds, headers);
+  return documentResponse(documentV3(each, descriptions), each.kinds, descriptions, headers);
 }
 
-/** Only custom kinds take long. Sliced answers are limited in number, and clients fetch many documents at once. */
-function documentResponse(slices: Slices, kinds: readonly Resource[], headers: ApiResponse['headers']): ApiResponse {
+/** Custom kinds and descriptions are what takes long. Without them, a document is sent in one piece. */
+function documentResponse(
+  slices: Slices, kinds: readonly Resource[], descriptions: Descriptions | null, headers: ApiResponse['headers'],
+): ApiResponse {
   const head = { status: 200, headers: { ...headersOf(plainJson), ...headers } };
-  const isLarge = kinds.filter(({ custom }) => custom === true).length > 1;
+  const isLarge = descriptions !== null || kinds.filter(({ custom }) => custom === true).length > 1;
   return isLarge ? { ...head, body: '', rest: slices } : { ...head, body: [...slices].join('') };
 }
 

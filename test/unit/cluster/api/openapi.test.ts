@@ -5,12 +5,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { createState } from '../../../../cluster/state/state.ts';
+import { wholeBody } from '../../../../cluster/protocol/request.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { requestId } from '../../../../cluster/ids.ts';
 import { flat } from '../../../../cluster/api/kinds/schema.ts';
 import { definitionNames, definitionOf } from '../../../../cluster/api/kinds/table.ts';
 import { documentPart } from '../../../../cluster/api/discovery/openapi/binary.ts';
-import { definitionsOf, makeAhead } from '../../../../cluster/api/discovery/openapi/definitions.ts';
+import { definitionsOf, makeDefinitions } from '../../../../cluster/api/discovery/openapi/definitions.ts';
 import type { Document } from '../../../../cluster/api/discovery/openapi/definitions.ts';
 import { openapiPage } from '../../../../cluster/api/discovery/openapi/page.ts';
 import { pathOf } from '../../../../cluster/api/discovery/openapi/paths.ts';
@@ -71,7 +72,8 @@ test('definitions of all tables can be made, in both versions, all at once and o
     for (const [name, text] of made) assert.type(JSON.parse(text), 'object', name);
   }
   const descriptions: Descriptions = { edition: 'one by one', of: () => ({ text: 'Words.', fields: {} }) };
-  assert.is([...makeAhead(descriptions)].length, 2 * definitionNames().length);
+  const steps = (): number => [...makeDefinitions(definitionNames(), 3, descriptions)].length;
+  assert.equal([steps(), steps()], [definitionsOf(definitionNames(), 3, descriptions).length, 0]);
 });
 
 test('the hash of the index is that of the document, which may then be kept', () => {
@@ -154,7 +156,7 @@ test('words come from the installed client library, and change the hash', () => 
   const with3 = page('/openapi/v3/api/v1', { descriptions }), without = page('/openapi/v3/api/v1');
   assert.is.not(with3.headers['etag'], without.headers['etag']);
   assert.not.match(without.body, /"description":"[^"]*containers belonging to the pod/);
-  const { components } = JSON.parse(with3.body) as {
+  const { components } = JSON.parse(wholeBody(with3)) as {
     components: { schemas: Record<string, { properties: Record<string, { description?: string }> }> };
   };
   const { properties } = components.schemas['io.k8s.api.core.v1.PodSpec'] ?? { properties: {} };
