@@ -7,7 +7,8 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import { limits } from '../../cluster/limits.ts';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { isOwnAddress } from '../host/free-port.ts';
-import { vxlanPort } from '../network/podnetwork/names.ts';
+import { vxlanPort, wireguardPort } from '../network/podnetwork/names.ts';
+import { hasWireguardTools } from '../network/wireguard.ts';
 import type { Settings } from '../peer/settings.ts';
 import { createNetwork } from '../replication/libp2p.ts';
 import { hostOf } from '../replication/libp2p/addresses.ts';
@@ -33,16 +34,18 @@ export async function checkReachable(member: string, joiner: Joiner): Promise<Fi
   if (isLoopback(hostIP)) return fail(`the node address ${hostIP} is a loopback address, which ${member} can't reach`, fix);
   if (hostIP === ip) return fail(`the node address ${hostIP} is that of the member ${member}`, fix);
   const callBack = await askToCallBack(member, joiner.listen);
-  return callBack && judgeCallBack(member, joiner, callBack);
+  return callBack && judgeCallBack(member, joiner, callBack, hasWireguardTools());
 }
 
-export function judgeCallBack(member: string, { hostIP, hostIPSource, listen }: Joiner, callBack: CallBack): Finding | null {
+export function judgeCallBack(member: string, joiner: Joiner, callBack: CallBack, hasWireguard = false): Finding | null {
+  const { hostIP, hostIPSource, listen } = joiner;
   const { seenAs, isDirect, isOwn, arrived } = callBack, port = portOf(listen), host = hostOf(listen);
-  const ports = `${port}/TCP and ${vxlanPort}/UDP`;
+  const ports = `${port}/TCP${hasWireguard ? `, ${wireguardPort}/UDP` : ''} and ${vxlanPort}/UDP`;
   if (!isOwn && seenAs !== hostIP) {
-    const message = `${member} sees this machine as ${seenAs}, not as ${hostIP}, so it seems to be behind NAT, `
-      + 'where other nodes can\'t reach its pods';
-    const fix = `put the machines on one network or VPN, or forward ${ports} to this machine and pass --node-ip ${seenAs}; `
+    const seen = `${member} sees this machine as ${seenAs}, not as ${hostIP}, so it seems to be behind NAT`;
+    if (hasWireguard) return ok(`${seen}; its pods will be reached through WireGuard`);
+    const message = `${seen}, where other nodes reach its pods only through WireGuard`;
+    const fix = `install the package wireguard-tools, or forward ${ports} to this machine and pass --node-ip ${seenAs}; `
       + `if the members do reach it at ${hostIP}, say so with --node-ip ${hostIP}`;
     // A proxy in front of the member hides the caller too, and an address that was given may be routed another way.
     return isDirect && hostIPSource === 'detected' ? fail(message, fix) : warn(message, fix);

@@ -45,7 +45,7 @@ export interface HostClusterOptions extends HostsOptions {
   /** The command to found the cluster with, such as that of an older release. */
   readonly shoal?: readonly string[];
   /** Starts the first peer in place of `shoal start`, before the others join. */
-  found?(first: HostPeer, others: readonly HostPeer[]): Promise<void>;
+  found?(first: HostPeer, others: readonly HostPeer[], router: Namespace): Promise<void>;
 }
 
 /** Generous, because three engines and three peers may share one busy core. */
@@ -86,7 +86,7 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     const first = peer(1);
     const images = docker ? peers.map((each) => makeBusybox(each.docker)) : [];
     const founding = [...shoal, 'start', ...flags, ...await runtimeFlags(first)];
-    await Promise.all([...images, options.found?.(first, peers.slice(1)) ?? first.start(founding)]);
+    await Promise.all([...images, options.found?.(first, peers.slice(1), hosts.router) ?? first.start(founding)]);
     const token = await first.ok([...shoal, 'token', 'create', '--kubeconfig', first.kubeconfig]);
     const joining = [...shoal, 'join', `${first.ip}:7443`, '--token', token, ...flags];
     await Promise.all(peers.slice(1).map(async (each) => each.start([...joining, ...await runtimeFlags(each)])));

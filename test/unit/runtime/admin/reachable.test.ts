@@ -46,6 +46,8 @@ test('NAT is refused only when it is certain, and a call that doesn\'t arrive is
     const finding = judgeCallBack(member, { ...joiner, ...settings }, callBack);
     assert.match(`${finding?.status} ${finding?.fix}`, expected, JSON.stringify([settings, callBack]));
   }
+  assert.match(judgeCallBack(member, joiner, nat).fix, 'install the package wireguard-tools');
+  assert.is(judgeCallBack(member, joiner, nat, true).status, 'ok', 'with WireGuard, NAT is no obstacle');
 });
 
 test('doctor finds the MTU of a narrow path, and says nothing if ping gets no answer', async () => {
