@@ -19,7 +19,7 @@ import {
 import type { CsiVolume, VolumeAttachment } from '../../../../cluster/objects/csi.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isEnded, isTerminating } from '../../../../cluster/objects/pod-state.ts';
+import { isActive, isEnded } from '../../../../cluster/objects/pod-state.ts';
 import { claimNamesOf, storage, volumeKey } from '../../../../cluster/objects/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
@@ -65,13 +65,14 @@ const keysOfVolumes = (volumes: readonly (PersistentVolume | null)[]): string[] 
 const allKeys = (state: State): string[] =>
   [...keysOfVolumes(list(state, storage.volumes)), ...keysOfAttachments(list(state, csiResources.attachments))];
 
-function affectedVolumes(state: State, { type, key, object }: Change): readonly string[] {
+function affectedVolumes(state: State, { type, key, object, previous }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
   switch (resource) {
     case resources.pods: {
       const pod = object as Pod, { nodeName } = pod.spec;
       if (!nodeName || claimNamesOf(pod).length === 0) return [];
       const isOver = type === 'DELETED' || isEnded(pod);
+      if (!isOver && (previous as Pod | null)?.spec.nodeName === nodeName && previous?.metadata.uid === pod.metadata.uid) return [];
       return [...keysOfVolumes(persistentVolumesOf(state, pod)), ...isOver ? keysOfAttachments(attachmentsOnNode(state, nodeName)) : []];
     }
     case resources.nodes: {
@@ -189,9 +190,9 @@ function attach(state: State, persistent: PersistentVolume, { newUid, nowWallMs 
 }
 
 function podsWaitingFor(state: State, volume: PersistentVolume): Pod[] {
-  const namespace = volume.spec.claimRef?.namespace;
-  return namespace === undefined ? [] : list<Pod>(state, resources.pods, namespace)
-    .filter((pod) => pod.spec.nodeName && !isEnded(pod) && !isTerminating(pod) && persistentVolumesOf(state, pod).includes(volume));
+  const { namespace, name = '' } = volume.spec.claimRef ?? {};
+  return namespace === undefined ? [] : list<Pod>(state, resources.pods, namespace).filter((pod) =>
+    pod.spec.nodeName && isActive(pod) && claimNamesOf(pod).includes(name) && persistentVolumesOf(state, pod).includes(volume));
 }
 
 function whyHeld(state: State, holder: string): string {

@@ -36,6 +36,11 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
     if (isStarted && (drivers.length > 0 || stored() !== null)) actor.send({ type: 'changed' });
   }
 
+  function endGrace(): void {
+    graceTimer = null;
+    review();
+  }
+
   function sync(): void {
     const node = ownNode(services);
     if (node === null) return actor.send({ type: 'synced' });
@@ -65,12 +70,12 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
   return {
     start() {
       isStarted = true;
-      if (stored() === null) return review();
-      graceTimer = clock.setTimeout(() => {
-        graceTimer = null;
+      if (stored() !== null) graceTimer = clock.setTimeout(endGrace, csiLimits.reregistrationMs);
+      // A driver may have registered before this agent existed.
+      callCsi(services, { call: 'list' }, (reply) => {
+        if (reply.ok) drivers = reply.drivers ?? [];
         review();
-      }, csiLimits.reregistrationMs);
-      review();
+      });
     },
     caughtUp: review,
     changes({ nodes, csiNodes }) {
