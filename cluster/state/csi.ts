@@ -16,7 +16,7 @@ export const driverSpecOf = (state: State, driver: string): NonNullable<CsiDrive
 export const needsAttachment = (state: State, driver: string): boolean => driverSpecOf(state, driver).attachRequired !== false;
 
 /** The volumes that the pod's claims are bound to. */
-export function persistentVolumesOf(state: State, pod: Pod): PersistentVolume[] {
+export function boundVolumesOf(state: State, pod: Pod): PersistentVolume[] {
   return claimNamesOf(pod).flatMap((name) => {
     const claim = get<PersistentVolumeClaim>(state, claimKey(pod.metadata.namespace, name));
     if (claim === null || !isClaimBound(claim)) return [];

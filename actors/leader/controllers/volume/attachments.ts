@@ -24,7 +24,7 @@ import { claimNamesOf, storage, volumeKey } from '../../../../cluster/objects/st
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/storage.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../../cluster/release.ts';
-import { attachmentsOfVolume, attachmentsOnNode, needsAttachment, persistentVolumesOf } from '../../../../cluster/state/csi.ts';
+import { attachmentsOfVolume, attachmentsOnNode, boundVolumesOf, needsAttachment } from '../../../../cluster/state/csi.ts';
 import { levelOf } from '../../../../cluster/state/level.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -73,10 +73,10 @@ function affectedVolumes(state: State, { type, key, object, previous }: Change):
       if (!nodeName || claimNamesOf(pod).length === 0) return [];
       const isOver = type === 'DELETED' || isEnded(pod);
       if (!isOver && (previous as Pod | null)?.spec.nodeName === nodeName && previous?.metadata.uid === pod.metadata.uid) return [];
-      return [...keysOfVolumes(persistentVolumesOf(state, pod)), ...isOver ? keysOfAttachments(attachmentsOnNode(state, nodeName)) : []];
+      return [...keysOfVolumes(boundVolumesOf(state, pod)), ...isOver ? keysOfAttachments(attachmentsOnNode(state, nodeName)) : []];
     }
     case resources.nodes: {
-      const waiting = type === 'ADDED' ? podsOnNode(state, name).flatMap((pod) => persistentVolumesOf(state, pod)) : [];
+      const waiting = type === 'ADDED' ? podsOnNode(state, name).flatMap((pod) => boundVolumesOf(state, pod)) : [];
       return [...keysOfAttachments(attachmentsOnNode(state, name)), ...keysOfVolumes(waiting)];
     }
     case storage.claims: return keysOfVolumes([get(state, volumeKey((object as PersistentVolumeClaim).spec.volumeName ?? ''))]);
@@ -113,7 +113,7 @@ interface Use { readonly volume: CsiVolume; readonly pods: readonly Pod[] }
 /** The pods on its node that need the attachment, through any PersistentVolume with its handle. Null if there are none. */
 function useOf(state: State, { metadata, spec: { nodeName } }: VolumeAttachment): Use | null {
   const uses = podsOnNode(state, nodeName).filter((pod) => !isEnded(pod)).flatMap((pod) =>
-    persistentVolumesOf(state, pod).flatMap((each) => csiVolumeOf(each) ?? [])
+    boundVolumesOf(state, pod).flatMap((each) => csiVolumeOf(each) ?? [])
       .filter((volume) => attachmentName(volume, nodeName) === metadata.name).map((volume) => ({ volume, pod })));
   return uses[0] === undefined ? null : { volume: uses[0].volume, pods: uses.map(({ pod }) => pod) };
 }
@@ -192,7 +192,7 @@ function attach(state: State, persistent: PersistentVolume, { newUid, nowWallMs 
 function podsWaitingFor(state: State, volume: PersistentVolume): Pod[] {
   const { namespace, name = '' } = volume.spec.claimRef ?? {};
   return namespace === undefined ? [] : list<Pod>(state, resources.pods, namespace).filter((pod) =>
-    pod.spec.nodeName && isActive(pod) && claimNamesOf(pod).includes(name) && persistentVolumesOf(state, pod).includes(volume));
+    pod.spec.nodeName && isActive(pod) && claimNamesOf(pod).includes(name) && boundVolumesOf(state, pod).includes(volume));
 }
 
 function whyHeld(state: State, holder: string): string {
