@@ -49,7 +49,7 @@ export function issueToken(core: Core, worker: WorkerRecord, request: TokenReque
   const { state } = core, { pod: podKey, podUid, audience, expirationSeconds, askedWallMs } = request;
   const pod = podKey.startsWith('core/pods/') ? get<Pod>(state, podKey) : null;
   if (pod?.metadata.uid !== podUid || pod.spec.nodeName !== worker.metadata.name || isMirror(pod)) return 'the pod is not on this node';
-  if (!mayRequestToken(pod, request)) return 'no volume of the pod asks for such a token';
+  if (!mayRequestToken(state, pod, request)) return 'no volume of the pod asks for such a token';
   const account = get(state, accountKey(pod)), key = keyRingOf(state)?.signing;
   if (account === null || key === undefined) return account === null ? "the pod's ServiceAccount does not exist" : 'the cluster has no signing keys';
   const token = signPodToken(state, { pod, account, audience, expirationSeconds, key },

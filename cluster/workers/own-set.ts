@@ -7,6 +7,8 @@ import { claimsOf, isMirror, namesIn } from '../api/access/podreferences.ts';
 import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { memoize } from '../memoize.ts';
+import { csiNodeKey, csiResources } from '../objects/csi.ts';
+import type { VolumeAttachment } from '../objects/csi.ts';
 import { isFenceLeaseKey } from '../objects/fencing.ts';
 import { listAt, textAt } from '../objects/fields.ts';
 import { floatingIps } from '../objects/floating-ip.ts';
@@ -28,6 +30,7 @@ import type { KubeObject, Lease, Pod } from '../objects/types.ts';
 import { taskKey, taskNameFor, volumeTasks } from '../objects/volume-task.ts';
 import type { VolumeTask } from '../objects/volume-task.ts';
 import { workerKey, workerRecords } from '../objects/workers.ts';
+import { boundVolumesOf, nodeSecretsOf } from '../state/csi.ts';
 import { get, podsOnNode } from '../state/query.ts';
 import { recordOf } from '../state/replicated-volumes.ts';
 import type { State } from '../state/state.ts';
@@ -65,12 +68,16 @@ const rules = new Map([
   rule(storage.claims, { refers: claimReferences }),
   rule<PersistentVolume>(storage.volumes, { nodes: (volume) => [localVolumeOf(volume)?.node ?? ''], refers: volumeReferences }),
   rule(storageNodes),
+  rule(csiResources.drivers, { nodes: () => [everyNode] }),
+  rule(csiResources.nodes),
+  rule<VolumeAttachment>(csiResources.attachments, { nodes: ({ spec }) => [spec.nodeName] }),
   rule<VolumeRecord>(volumeRecords, { nodes: nodesOfRecord, refers: ({ metadata }) => [volumeKey(metadata.name)], view: recordView }),
   rule<VolumeTask>(volumeTasks, { nodes: ({ node }) => [node ?? ''], refers: taskReferences, view: taskView }),
 ]);
 
 const startingKeys = (node: string): readonly ObjectKey[] => [
   workerKey(node), objectKey(resources.nodes, '', node), storageNodeKey(node), networkConfigKey, timingsKey, authorityKey, tokenKeysKey,
+  csiNodeKey(node),
 ];
 
 /** Stands for all workers among the nodes that an object names. */
@@ -113,7 +120,8 @@ export const withoutManagers = memoize((object: KubeObject): KubeObject => {
 function podReferences(pod: Pod, state: State): readonly ObjectKey[] {
   if (isMirror(pod)) return [];
   const inherited = pod.spec.imagePullSecrets === undefined ? get<ServiceAccount>(state, accountKey(pod))?.imagePullSecrets ?? [] : [];
-  return [...namedByPod(pod), ...inherited.map(({ name = '' }) => objectKey(resources.secrets, pod.metadata.namespace ?? '', name))];
+  const ofDrivers = boundVolumesOf(state, pod).flatMap(nodeSecretsOf).map(({ namespace, name }) => objectKey(resources.secrets, namespace, name));
+  return [...namedByPod(pod), ...ofDrivers, ...inherited.map(({ name = '' }) => objectKey(resources.secrets, pod.metadata.namespace ?? '', name))];
 }
 
 const namedByPod = memoize((pod: Pod): readonly ObjectKey[] => {

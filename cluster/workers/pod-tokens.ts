@@ -1,11 +1,18 @@
 // Which ServiceAccount tokens a worker may ask for on behalf of one of its pods.
 
+import { csiVolumeOf } from '../objects/csi.ts';
 import type { Pod } from '../objects/types.ts';
 import { defaultTokenSeconds } from '../objects/volumes.ts';
 import type { TokenRequest } from '../protocol/workers.ts';
+import { boundVolumesOf, driverSpecOf } from '../state/csi.ts';
+import type { State } from '../state/state.ts';
 
-/** Only those that the pod's volumes name, so that a worker can't mint tokens for other audiences or lifetimes. */
-export function mayRequestToken(pod: Pod, { audience, expirationSeconds }: TokenRequest): boolean {
-  return (pod.spec.volumes ?? []).flatMap(({ projected }) => projected?.sources ?? []).some(({ serviceAccountToken: token }) =>
-    token !== undefined && (token.audience ?? '') === audience && (token.expirationSeconds ?? defaultTokenSeconds) === expirationSeconds);
+/** Only those that the pod's volumes or their CSI drivers name, so that a worker can't mint tokens for other audiences or lifetimes. */
+export function mayRequestToken(state: State, pod: Pod, { audience, expirationSeconds }: TokenRequest): boolean {
+  const { volumes = [] } = pod.spec;
+  const projected = volumes.flatMap((volume) => volume.projected?.sources ?? []).flatMap(({ serviceAccountToken }) => serviceAccountToken ?? []);
+  const ofDrivers = [...volumes.map(({ csi }) => csi), ...boundVolumesOf(state, pod).map(csiVolumeOf)]
+    .flatMap((source) => source ? driverSpecOf(state, source.driver).tokenRequests ?? [] : []);
+  return [...projected, ...ofDrivers].some((token) =>
+    (token.audience ?? '') === audience && (token.expirationSeconds ?? defaultTokenSeconds) === expirationSeconds);
 }

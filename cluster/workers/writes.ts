@@ -5,11 +5,12 @@
 
 import { forbiddenLabels } from '../api/admission/noderestriction.ts';
 import { sameContent } from '../canonical.ts';
-import { splitKey, uid } from '../ids.ts';
+import { objectKey, splitKey, uid } from '../ids.ts';
 import type { ResourceName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { fencingLimits } from '../limits/fencing.ts';
 import type { Op, Refusal } from '../objects/commands.ts';
+import { csiResources, csiVolumeOf } from '../objects/csi.ts';
 import { fencedPodAnnotation, fenceLeaseKey, leasedVolumesOf } from '../objects/fencing.ts';
 import { at, withAt, withoutAt } from '../objects/fields.ts';
 import { floatingIps } from '../objects/floating-ip.ts';
@@ -26,6 +27,7 @@ import { isFinished, volumeTasks } from '../objects/volume-task.ts';
 import type { VolumeTask } from '../objects/volume-task.ts';
 import { isWorkerNode } from '../objects/workers.ts';
 import type { WorkerRecord } from '../objects/workers.ts';
+import { boundVolumesOf } from '../state/csi.ts';
 import { leaseTermsOf } from '../state/fencing.ts';
 import { get, podsOnNode } from '../state/query.ts';
 import { alreadyExists, notFound, unexpected } from '../state/refusals.ts';
@@ -44,6 +46,8 @@ interface Rule<T extends KubeObject> {
   owns(object: T, writer: Writer): boolean;
   readonly creates?: true;
   readonly deletes?: true;
+  /** A new object may have owners, which `allows` must check. */
+  readonly hasOwners?: true;
   /** The fields that an update may change. Without any, there are no updates. */
   readonly fields?: readonly string[];
   /** Whether the result is allowed. `old` is null for a new object. The types of the API's kinds have been checked. */
@@ -68,8 +72,10 @@ const rules = new Map([
     owns: (volume, { node }) => localVolumeOf(volume)?.node === node, fields: ['metadata.annotations', 'metadata.finalizers'], allows: allowsVolume,
   }),
   rule<PersistentVolumeClaim>(storage.claims, {
-    owns: isRestoredBy, fields: ['metadata.annotations'], allows: (claim, old) => changesOnly(claim, old, (name) => name === 'shoal.dev/restored-at'),
+    owns: (claim, writer) => isRestoredBy(claim, writer) || isMountedByDriver(claim, writer), allows: allowsClaim,
+    fields: ['metadata.annotations', 'status.capacity', 'status.conditions', 'status.allocatedResourceStatuses'],
   }),
+  rule(csiResources.nodes, { owns: hasOwnName, creates: true, hasOwners: true, fields: ['metadata.ownerReferences', 'spec'], allows: isOwnedByNode }),
   rule(storageNodes, { owns: hasOwnName, creates: true, fields: ['problem', 'freeBytes'], allows: isStorageReport }),
   rule<VolumeRecord>(volumeRecords, {
     owns: ({ copies, retired, attachment }, { node }) => [...copies, ...retired, attachment].some((each) => each?.node === node),
@@ -97,7 +103,7 @@ export function checkWrite(state: State, worker: WorkerRecord, op: Op): Op | Ref
     const { object } = op, problem = invalidity(key, object, null);
     if (problem !== null) return problem;
     if (!applies.owns(object, writer)) return forbidden('it is not its own');
-    if (!hasPlainMetadata(object) || applies.allows?.(object, null, writer) === false) return forbidden('it has a value that is not for a node to set');
+    if (!hasPlainMetadata(applies.hasOwners ? withoutAt(object, 'metadata.ownerReferences') : object) || applies.allows?.(object, null, writer) === false) return forbidden('it has a value that is not for a node to set');
     if (stored !== null) return alreadyExists(key);
     if (resource === resources.events) return withEarlierEvent(state, object as KubeEvent);
     return resource === resources.nodes ? { ...op, object: withRestoredSettings(state, object as Node & { metadata: { labels: object } }) } : op;
@@ -172,6 +178,21 @@ function allowsVolume(volume: PersistentVolume, old: PersistentVolume | null): b
 function isRestoredBy(claim: PersistentVolumeClaim, { state, node }: Writer): boolean {
   const task = unfinishedTask(state, 'restore', claim.metadata.uid);
   return task !== null && runsTask(task, node, state);
+}
+
+function isMountedByDriver({ metadata: { uid: claim } }: PersistentVolumeClaim, { state, node }: Writer): boolean {
+  return podsOnNode(state, node).flatMap((pod) => boundVolumesOf(state, pod)).some((volume) => volume.spec.claimRef?.uid === claim && csiVolumeOf(volume) !== null);
+}
+
+/** The mark of a restore, or the outcome of an expansion. */
+function allowsClaim(claim: PersistentVolumeClaim, old: PersistentVolumeClaim | null, writer: Writer): boolean {
+  return changesOnly(claim, old, (name) => name === 'shoal.dev/restored-at' && isRestoredBy(claim, writer))
+    && (sameContent(claim.status, old?.status) || isMountedByDriver(claim, writer));
+}
+
+function isOwnedByNode({ metadata }: KubeObject, _: KubeObject | null, { state, node }: Writer): boolean {
+  const owner = { apiVersion: 'v1', kind: 'Node', name: node, uid: get(state, objectKey(resources.nodes, '', node))?.metadata.uid };
+  return sameContent(metadata.ownerReferences, [owner]);
 }
 
 /** Its own reports, and the removal of its own retired copies. */

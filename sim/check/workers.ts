@@ -44,9 +44,12 @@ export function createWorkersOracle(report: Report, isLarge: boolean): WorkersOr
     switch (resource as string) {
       case resources.pods: return mention(`${namespace}/${textAt(object, 'spec.nodeName')}`, at(object, 'spec'));
       case resources.serviceAccounts: return mention(namespace, at(object, 'imagePullSecrets'));
+      case 'core/persistentvolumes':
+        return mention(`volumes/${textAt(object, 'spec.claimRef.namespace')}`, at(object, 'spec.csi'));
       case resources.secrets:
         return Object.values(fieldsOf(at(object, 'data'))).forEach((value) => guard(value, key, (node) =>
-          isMentioned(`${namespace}/${node}`, name) || (mentions.has(`${namespace}/${node}`) && isMentioned(namespace, name))));
+          isMentioned(`${namespace}/${node}`, name) || (mentions.has(`${namespace}/${node}`) && isMentioned(namespace, name))
+          || [...mentions.keys()].some((where) => where.endsWith(`/${node}`) && isMentioned(`volumes/${where.split('/')[0]}`, name))));
       case '_shoal/secrets': return guard(fieldsOf(at(object, 'data'))['tls.key'], key, nobody);
       case '_shoal/tokenkeys': return listAt(object, 'keys').forEach((each) => guard(at(each, 'secret'), key, nobody));
       case '_shoal/replicatedvolumes': {

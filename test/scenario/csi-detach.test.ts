@@ -55,8 +55,8 @@ test('the out-of-service taint frees the volume of a node that is off', () => {
   assert.is(scene.call('GET', '/api/v1/nodes/peer-2').object.status.volumesAttached, undefined);
 });
 
-test('deleting the Node does not free its volume, and `shoal leave` does', () => {
-  const scene = withDatabase();
+for (const workers of [0, 2]) test(`deleting the Node of a ${workers ? 'worker' : 'member'} does not free its volume, and leaving does`, () => {
+  const scene = withDatabase({ workers });
   powerOff(scene);
   scene.pass(10_000);
   accepted(scene.call('DELETE', '/api/v1/nodes/peer-2'), 200);

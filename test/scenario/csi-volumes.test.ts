@@ -9,7 +9,7 @@ const secret = (scene, name, namespace = 'default') =>
 const whyPending = (scene, name, text) => scene.until(text, () => scene.pod(name).status.conditions?.[0].message?.includes(text));
 
 test('a driver appears in the CSINode and on the Node, unless its topology contradicts a label', () => {
-  const scene = csiCluster({ node: (number) => ({ volumesMax: 8, topology: { 'example.com/rack': `r${number}` } }) });
+  const scene = csiCluster({ workers: 2, node: (number) => ({ volumesMax: 8, topology: { 'example.com/rack': `r${number}` } }) });
   const drivers = () => scene.all('storage.k8s.io/csinodes').find(({ metadata }) => metadata.name === 'peer-2')?.spec.drivers;
   const entry = { name: driver, nodeID: 'id-peer-2', topologyKeys: ['example.com/rack'], allocatable: { count: 8 } };
   scene.csi.node('peer-2').register({ name: 'other.example.com', topology: { 'example.com/rack': 'r9' } });
@@ -17,13 +17,15 @@ test('a driver appears in the CSINode and on the Node, unless its topology contr
   assert.equal(drivers(), [entry]);
   const { labels, annotations } = scene.call('GET', '/api/v1/nodes/peer-2').object.metadata;
   assert.equal([labels['example.com/rack'], annotations['csi.volume.kubernetes.io/nodeid']], ['r2', `{"${driver}":"id-peer-2"}`]);
+  scene.csi.node('peer-2').register({ name: driver, nodeId: 'renamed' });
+  scene.until('the new id', () => drivers()[0]?.nodeID === 'renamed');
   scene.csi.node('peer-2').unregister(driver);
   scene.until('no drivers', () => drivers().length === 0);
 });
 
-test('two pods share one staged volume, and the driver gets secrets, options, the attachment and the pod', () => {
+test('two pods on a worker share one staged volume, and the driver gets secrets, options, the attachment and the pod', () => {
   const scene = csiCluster({
-    hasTokenKeys: true, spec: { podInfoOnMount: true, tokenRequests: [{ audience: 'vault' }] },
+    workers: 2, spec: { podInfoOnMount: true, tokenRequests: [{ audience: 'vault' }] },
     node: () => ({ capabilities: ['STAGE_UNSTAGE_VOLUME', 'VOLUME_MOUNT_GROUP', 'SINGLE_NODE_MULTI_WRITER'] }),
   });
   secret(scene, 'publish');
@@ -78,7 +80,7 @@ test('a block volume becomes a device, and can not be mounted as a directory', (
 });
 
 test('a shared volume is attached to every node that uses it, and each of them expands it', () => {
-  const scene = csiCluster(), claim = `${core}/persistentvolumeclaims/data`, status = () => scene.call('GET', claim).object.status;
+  const scene = csiCluster({ workers: 1 }), claim = `${core}/persistentvolumeclaims/data`, status = () => scene.call('GET', claim).object.status;
   scene.claim('data', { accessModes: ['ReadWriteMany'] });
   for (const number of [2, 3]) scene.run(`on-${number}`, number, 'data');
   for (const number of [2, 3]) scene.ready(`on-${number}`);
@@ -89,14 +91,14 @@ test('a shared volume is attached to every node that uses it, and each of them e
   scene.patch(`${claim}/status`,
     { status: { allocatedResourceStatuses: { storage: 'NodeResizePending' }, conditions: [{ type: 'FileSystemResizePending', status: 'True' }] } });
   scene.until('the error', () => status().conditions.some(({ type }) => type === 'NodeResizeError'));
-  scene.csi.node('peer-2').behave(driver, 'works');
+  scene.csi.node('peer-3').behave(driver, 'works');
   scene.until('the new size', () => status().capacity.storage === '2Gi', 30_000);
   assert.equal(status(), { phase: 'Bound', accessModes: ['ReadWriteMany'], capacity: { storage: '2Gi' } });
 
   scene.calls();
-  scene.csi.node('peer-3').behave(driver, 'works');
+  scene.csi.node('peer-2').behave(driver, 'works');
   scene.pass(70_000);
-  assert.equal(scene.csi.calls.map(({ node, call, bytes }) => [node, call, bytes]), [['peer-3', 'expand', 2 ** 31]]);
+  assert.equal(scene.csi.calls.map(({ node, call, bytes }) => [node, call, bytes]), [['peer-2', 'expand', 2 ** 31]]);
 });
 
 test('pods go where the driver runs and has a free slot, which comes back once the disk is detached', () => {

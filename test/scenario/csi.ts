@@ -3,17 +3,16 @@
 
 import * as assert from 'uvu/assert';
 import { list } from '../../cluster/state/query.ts';
-import { tokenKeysObject } from '../../runtime/peer/authority.ts';
 import { createSimCsi } from '../../sim/ports/csi.ts';
-import { simNetworkConfig } from '../../sim/ports/pod-network.ts';
 import { accepted, calmPlan, createScene, isReady } from './world.ts';
 
 export const driver = 'disks.example.com';
 export const core = '/api/v1/namespaces/default', storageApi = '/apis/storage.k8s.io/v1';
 
-export function csiCluster({ spec = {}, node = () => ({}), seed = 1, hasTokenKeys = false } = {}) {
-  const config = { founding: [tokenKeysObject(), simNetworkConfig] }, nodes = [1, 2, 3].map((n) => ({ name: `peer-${n}`, voter: true, config }));
-  const csi = createSimCsi(), scene = createScene(calmPlan(seed, 3, { formed: hasTokenKeys }), { csi, ...hasTokenKeys && { nodes } });
+/** With `workers`, the last nodes are workers, and the cluster has keys to sign tokens. */
+export function csiCluster({ spec = {}, node = () => ({}), seed = 1, workers = 0 } = {}) {
+  const plan = calmPlan(seed, 3, workers === 0 ? {} : { workers, setup: { authority: 'fresh', etcFiles: true } });
+  const csi = createSimCsi(), scene = createScene(plan, { csi });
   for (const number of [1, 2, 3]) csi.node(`peer-${number}`).register({ name: driver, ...node(number) });
   scene.form();
   const all = (resource) => list(scene.world.checker.history.state, resource);

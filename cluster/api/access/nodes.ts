@@ -6,7 +6,7 @@
 // what is left is what the role `system:node` says, whether somebody is bound to it or not.
 
 import { objectKey, resourceName } from '../../ids.ts';
-import { nodeSecretsOf, persistentVolumesOf } from '../../state/csi.ts';
+import { boundVolumesOf, nodeSecretsOf } from '../../state/csi.ts';
 import { get, list, podsOnNode } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { resources } from '../../objects/objects.ts';
@@ -87,7 +87,7 @@ function usesVolume(state: State, node: string, name: string): boolean {
 
 /** Whether a CSI volume of one of the node's pods needs the Secret, which may be in any namespace. */
 const mountsWithSecret = (state: State, node: string, namespace: string, name: string): boolean =>
-  podsOnNode(state, node).filter((pod) => !isMirror(pod)).flatMap((pod) => persistentVolumesOf(state, pod)).flatMap(nodeSecretsOf)
+  podsOnNode(state, node).filter((pod) => !isMirror(pod)).flatMap((pod) => boundVolumesOf(state, pod)).flatMap(nodeSecretsOf)
     .some((secret) => secret.namespace === namespace && secret.name === name);
 
 // ── verbs ────────────────────────────────────────────────────────────────────────────────────────────────

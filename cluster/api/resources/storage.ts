@@ -2,6 +2,7 @@
 // Source: Kubernetes, pkg/apis/storage/validation, SetDefaults_*, and pkg/printers/internalversion.
 
 import type { Resource } from '../model/resource.ts';
+import { csiLimits } from '../../limits/csi.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { ageColumn, flagOf, nameColumn, sizeOf, text, textOf } from './columns.ts';
 import { at, fieldsOf, filled, listAt, textAt, textsAt, withAt } from '../../objects/fields.ts';
@@ -17,7 +18,7 @@ import {
 } from './validate.ts';
 import type { Errors } from './validate.ts';
 
-const parametersMax = 512, parametersBytesMax = 256 * 1024, volumeErrorCharsMax = 1024, nodeIdCharsMax = 192;
+const parametersMax = 512, parametersBytesMax = 256 * 1024, volumeErrorCharsMax = 1024, nodeIdCharsMax = csiLimits.nodeIdLengthMax;
 
 /** The name, and that it is the default one, by its annotation. */
 const classNameColumn = (annotation: string) => ({

@@ -1,4 +1,5 @@
-// Kubernetes' scheduler filters for volumes that Shoal's scheduler lacks: zone labels, and the limit on attached disks.
+// Kubernetes' scheduler filters for zone labels and the limit on attached disks. Unlike Shoal's own, the second accepts
+// a node without a CSINode, such as one that a rehearsal adds.
 
 import { content } from '../../../actors/leader/scheduler/plugin.ts';
 import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';

@@ -51,7 +51,7 @@ export function createCsiRegistration(services: PeerServices): Agent | null {
     });
     for (const driver of accepted) refreshIfDue(driver.name);
     const awaited = graceTimer === null ? [] : (stored()?.spec?.drivers ?? []).filter((old) => !drivers.some((each) => each.name === old.name));
-    const entries = [...accepted.map(entryOf), ...awaited].sort((a, b) => a.name < b.name ? -1 : 1);
+    const entries = [...accepted.map(entryOf).filter((entry) => !replacesEntry(entry, stored())), ...awaited].sort((a, b) => a.name < b.name ? -1 : 1);
     const ops = [...nodeOps(node, entries, accepted), ...csiNodeOps(services, node, stored(), entries)];
     if (ops.length === 0) actor.send({ type: 'synced' });
     else services.submit(ops, null, ({ ok }) => actor.send({ type: ok ? 'synced' : 'failed' }));
@@ -101,6 +101,10 @@ const entryOf = ({ name, nodeId, topology, volumesMax }: RegisteredDriver): CsiN
   ...Object.keys(topology).length > 0 && { topologyKeys: Object.keys(topology).sort() },
   ...volumesMax > 0 && { allocatable: { count: Math.min(volumesMax, 2 ** 31 - 1) } },
 });
+
+/** Entries are immutable, so the old one is removed first, and the next write adds the new one. */
+const replacesEntry = (entry: CsiNodeDriver, stored: CsiNode | null): boolean =>
+  (stored?.spec?.drivers ?? []).some((old) => old.name === entry.name && !sameContent(old, entry));
 
 /** A driver may not change a label, because volumes are already tied to its value. */
 function topologyProblem({ topology }: RegisteredDriver, { metadata: { labels = {} } }: Node): string | null {
