@@ -7,6 +7,8 @@ export const leaderLimits = {
   nodeStartupGraceMs: 60_000,
   /** How often a node that is well is looked at though gossip says nothing new of it. */
   nodeReviewMs: 30_000,
+  /** Node machines that a new leader starts in one event: about 10 ms of work. */
+  nodeActorsPerEvent: 256,
   /** With more than two nodes and this share of all down, or all, nobody is evicted, as in Kubernetes. */
   disruptedNodesPercent: 55,
   evictionRetryMs: 5_000,

@@ -1,5 +1,6 @@
 // Finds a Node by its peer or by the address of one of its pods, without scanning the Nodes.
 
+import { memoize } from '../memoize.ts';
 import { parseAddress, subnetAround } from '../objects/ipv4.ts';
 import { owningPeer, podSubnet } from '../objects/node-network.ts';
 import { resources } from '../objects/objects.ts';
@@ -8,23 +9,18 @@ import { list } from './query.ts';
 import type { State } from './state.ts';
 
 /** Built by the first lookup after a Node changes. Simulated peers share the list, and so the indexes. */
-const byPeer = new WeakMap<readonly Node[], ReadonlyMap<string | null, readonly Node[]>>();
-const bySubnet = new WeakMap<readonly Node[], ReadonlyMap<number, ReadonlyMap<number, Node>>>();
+const byPeer = memoize((nodes: readonly Node[]) => Map.groupBy(nodes, owningPeer)), bySubnet = memoize(indexSubnets);
 
 /** Usually one. */
 export function nodesOfPeer(state: State, peer: string): readonly Node[] {
-  const nodes = list<Node>(state, resources.nodes), index = byPeer.get(nodes) ?? Map.groupBy(nodes, owningPeer);
-  byPeer.set(nodes, index);
-  return index.get(peer) ?? [];
+  return byPeer(list<Node>(state, resources.nodes)).get(peer) ?? [];
 }
 
 /** The node whose pod subnet contains the address. */
 export function nodeOfPodAddress(state: State, ip: string): Node | null {
   const address = parseAddress(ip);
   if (address === null) return null;
-  const nodes = list<Node>(state, resources.nodes), index = bySubnet.get(nodes) ?? indexSubnets(nodes);
-  bySubnet.set(nodes, index);
-  for (const [prefix, byBase] of index) {
+  for (const [prefix, byBase] of bySubnet(list<Node>(state, resources.nodes))) {
     const node = byBase.get(subnetAround(address, prefix).base);
     if (node !== undefined) return node;
   }

@@ -2,6 +2,7 @@
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey } from '../../../cluster/ids.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
@@ -61,7 +62,7 @@ const accessCache = new WeakMap<readonly Node[], { readonly settings: ConfigMap 
 function accessRules(state: State): AccessRules {
   const nodes = list<Node>(state, resources.nodes), settings = get<ConfigMap>(state, networkConfigKey);
   const known = accessCache.get(nodes);
-  if (known?.settings === settings) return known.rules;
+  if (known !== undefined && sameContent(known.settings?.data, settings?.data)) return known.rules;
   const access = networkAccessOf(state);
   // Only Services with external addresses ask, so the ports are worked out then.
   let byAddress: ReadonlyMap<string | null, Node> | undefined;
@@ -77,21 +78,10 @@ function accessRules(state: State): AccessRules {
   return rules;
 }
 
+const networkNode = memoize(describeNode);
+
 /** The state returns the same list until a node changes, and simulated peers share it. */
-const nodesCache = new WeakMap<readonly Node[], readonly NetworkNode[]>();
-
-function networkNodes(nodes: readonly Node[]): readonly NetworkNode[] {
-  const result = nodesCache.get(nodes) ?? nodes.map(networkNode).filter((node) => node !== null);
-  nodesCache.set(nodes, result);
-  return result;
-}
-
-const nodeCache = new WeakMap<Node, NetworkNode | null>();
-
-function networkNode(node: Node): NetworkNode | null {
-  if (!nodeCache.has(node)) nodeCache.set(node, describeNode(node));
-  return nodeCache.get(node) ?? null;
-}
+const networkNodes = memoize((nodes: readonly Node[]): readonly NetworkNode[] => nodes.map(networkNode).filter((node) => node !== null));
 
 function describeNode(node: Node): NetworkNode | null {
   const address = internalAddress(node);

@@ -54,8 +54,18 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
   let lifecycle: Controller | null = null;
   const machine = nodeMachine((name) => lifecycle?.wake([objectKey(resources.nodes, '', name)]),
     () => timingsOf(services.state()).nodeGraceSeconds * 1000);
-  for (const node of list<Node>(services.state(), resources.nodes)) watch(node);
+  const initial = list<Node>(services.state(), resources.nodes).map((node) => keyOf(resources.nodes, node));
+  let startTimer: unknown = null;
+  startSlice();
   lifecycle = createController(services, term, recorder, lifecycleController(services, phaseOf));
+
+  /** Thousands of machines start over several events, so that a new leader keeps sending heartbeats. */
+  function startSlice(): void {
+    const keys = initial.splice(0, limits.nodeActorsPerEvent);
+    for (const node of keys.flatMap((key) => get<Node>(services.state(), key) ?? [])) watch(node);
+    lifecycle?.wake(keys);
+    startTimer = initial.length === 0 ? null : services.clock.setTimeout(startSlice, 0);
+  }
 
   function watch(node: Node): void {
     const { name } = node.metadata;
@@ -130,6 +140,7 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
       lifecycle.wake(names.map((name) => objectKey(resources.nodes, '', name)));
     },
     stop() {
+      if (startTimer !== null) services.clock.clearTimeout(startTimer);
       for (const { actor } of watched.values()) actor.stop();
       lifecycle.stop();
       recorder.stop();
