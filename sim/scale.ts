@@ -1,18 +1,24 @@
 // A large cluster in which nothing is drawn: so many machines that have been one cluster for a while, so many
 // pods, and then its leader and a share of the machines die at once. It shows how long scheduling and healing
-// take in simulated time, and what simulating them costs.
+// take in simulated time, and what simulating them costs. With `members`, the other machines join as workers,
+// and the leader and then a zone die.
 //
 // What always holds: oracles look on as in every run, save that peers share what they would each work out
 // alike (`ports/once.ts`); the result but for real times is a function of the options.
 
 import { isReady } from '../cluster/objects/conditions.ts';
 import { assert } from '../cluster/assert.ts';
+import { votersFor } from '../cluster/log/voters.ts';
+import { zoneLabel } from '../cluster/objects/node-network.ts';
 import { resources } from '../cluster/objects/objects.ts';
 import type { Node, Pod } from '../cluster/objects/types.ts';
 import { createRandom, hash32 } from '../cluster/random.ts';
 import { list } from '../cluster/state/query.ts';
 import type { FaultPlan } from './faults/plan.ts';
 import { trueClock } from './ports/clock.ts';
+import { createTrafficMeter } from './scale-traffic.ts';
+import type { PhaseTraffic } from './scale-traffic.ts';
+import type { Machine, NodeSetup } from './world/machine.ts';
 import { createWorld } from './world/world.ts';
 import type { World } from './world/world.ts';
 
@@ -20,6 +26,8 @@ export interface ScaleOptions {
   readonly seed: number;
   readonly peers: number;
   readonly pods: number;
+  /** Absent: all peers are members. */
+  readonly members?: number;
   /** Of so many machines one dies, the leader's besides. */
   readonly oneInDies: number;
   /** Simulated, at least. */
@@ -36,6 +44,8 @@ export interface ScalePhase {
   readonly events: number;
   /** Committed entries. */
   readonly entries: number;
+  /** Only with workers. */
+  readonly traffic?: PhaseTraffic;
 }
 
 /** As many as one Deployment has at most. */
@@ -45,10 +55,18 @@ const lookEveryMs = 250;
 const phaseMsMax = 15 * 60_000;
 /** Before machines die, how long nothing happens but what a cluster at rest does. */
 const restMs = 30_000;
+/** How fast workers are switched on. */
+const workersPerSecond = 100;
+const zones = 3;
+/** Room for the pods of a lost zone. */
+const largeMachine = { cpuMilli: 8_000, memoryBytes: 32 * 1024 ** 3, pods: 110 };
 
 /** The world as it is in the end, with the violation that ended it, if there was one. */
 export function runScale(options: ScaleOptions): World {
-  const world = createWorld(scalePlan(options)), { pods } = options;
+  const { pods, peers, members = peers } = options, workers = peers - members;
+  const meter = workers === 0 ? null : createTrafficMeter();
+  const world = meter === null ? createWorld(scalePlan(options))
+    : createWorld({ ...scalePlan(options), workers }, { nodes: nodesInZones(peers, members), onEvent: meter.count });
   const phase = (name: string, done: () => boolean, msMax = phaseMsMax): void => {
     if (world.violation() !== null) return;
     const before = marksOf(world), startedMs = options.nowMs();
@@ -60,18 +78,34 @@ export function runScale(options: ScaleOptions): World {
     const after = marksOf(world);
     options.onPhase({
       name, simulatedMs: after.atMs - before.atMs, realMs: options.nowMs() - startedMs,
-      events: after.events - before.events, entries: after.entries - before.entries,
+      events: after.events - before.events, entries: after.entries - before.entries, ...meter && { traffic: meter.take(world) },
     });
   };
   const rest = (name: string, untilMs: number): void =>
     phase(name, () => world.heap.nowMs() >= untilMs, untilMs - world.heap.nowMs());
-  for (const { number } of world.machines) world.start(number);
-  phase('every Node is Ready', () => countReady(world) === options.peers);
+  const die = (who: string, machines: readonly Machine[]): void => {
+    for (const { number } of machines) world.crash(number, true);
+    const alive = world.machines.filter(({ life }) => life !== null).length;
+    phase(`${who}: ${pods} pods run again`, () => (meter === null || countReady(world) === alive) && countRunning(world) === pods);
+  };
+  for (const { number } of world.machines.slice(0, members)) world.start(number);
+  for (const [at, { number }] of world.machines.slice(members).entries()) {
+    world.heap.at((1 + at / workersPerSecond) * 1_000, () => world.start(number));
+  }
+  phase('every Node is Ready', () => countReady(world) === peers);
   deploy(world, pods);
   phase(`${pods} pods run`, () => countRunning(world) === pods);
   rest('at rest', world.heap.nowMs() + restMs);
-  const dead = kill(world, options.oneInDies);
-  phase(`${dead} machines die, the leader's too: ${pods} pods run again`, () => countRunning(world) === pods);
+  const leader = world.machines.filter(({ life }) => life?.peer.log().ready);
+  if (meter === null) {
+    const dead = [...leader, ...drawLearners(world, options.oneInDies)];
+    die(`${dead.length} machines die, the leader's too`, dead);
+  } else {
+    die('the leader dies', leader);
+    // The other zones keep a quorum.
+    const zone = world.machines.filter(({ number, life }) => life !== null && zoneOf(number) === zoneOf(leader[0]?.number ?? 0));
+    die(`the ${zone.length} machines of its zone die`, zone);
+  }
   rest(`at rest until ${options.minutes} minutes are over`, options.minutes * 60_000);
   return world;
 }
@@ -88,6 +122,15 @@ export function scalePlan({ seed, peers }: Pick<ScaleOptions, 'seed' | 'peers'>)
     disks: { syncMsMin: 0.2, syncMsMax: 1 },
     clocks: Array.from({ length: peers }, () => trueClock), logBounds: {}, faults: [],
   };
+}
+
+const zoneOf = (number: number): string => `zone-${number % zones}`;
+
+function nodesInZones(peers: number, members: number): readonly NodeSetup[] {
+  return Array.from({ length: peers }, (_, at) => {
+    const name = `peer-${at + 1}`, labels = { 'kubernetes.io/hostname': name, [zoneLabel]: zoneOf(at + 1) };
+    return { name, voter: at < votersFor(members), config: { labels, capacity: largeMachine }, host: {} };
+  });
 }
 
 const marksOf = ({ heap, checker, events }: World): { atMs: number; events: number; entries: number } =>
@@ -139,13 +182,9 @@ function deployment(name: string, replicas: number): unknown {
   };
 }
 
-/** Machines lose power: the leader's, and one in so many of those without a vote. How many they are. */
-function kill(world: World, oneIn: number): number {
-  const random = createRandom(hash32(world.plan.seed, 0x6b696c)), { machines } = world;
-  const leader = machines.find(({ life }) => life?.peer.log().role === 'leader' && life.peer.log().ready);
-  const voters = leader?.life?.peer.log().voters ?? [];
-  const others = machines.filter(({ id }) => !voters.includes(id) && random.chance(1, oneIn));
-  const dead = leader === undefined ? others : [leader, ...others];
-  for (const { number } of dead) world.crash(number, true);
-  return dead.length;
+/** One in so many of the machines without a vote. */
+function drawLearners({ plan, machines }: World, oneIn: number): readonly Machine[] {
+  const random = createRandom(hash32(plan.seed, 0x6b696c));
+  const voters = machines.find(({ life }) => life?.peer.log().ready)?.life?.peer.log().voters ?? [];
+  return machines.filter(({ id }) => !voters.includes(id) && random.chance(1, oneIn));
 }

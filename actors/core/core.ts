@@ -66,6 +66,8 @@ export interface PeerConfig {
   /** Smaller bounds of the log than those of `limits.ts`, so that a simulation meets them sooner. */
   readonly logBounds?: Partial<LogBounds>
     & { readonly logEntriesBeforeSnapshot?: number; readonly changesKept?: number };
+  /** The most that this process's heap may hold. It bounds the state. */
+  readonly heapBytesMax?: number;
   /** Replaces `limits.leaderSilenceMs`. */
   readonly electionTimeoutMs?: number | undefined;
   /** Used while this peer leads. */

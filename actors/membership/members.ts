@@ -264,6 +264,10 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
           + `or remove that member first: shoal leave ${name}`,
       });
     }
+    if (members.length >= limits.membersMax && !members.some(({ id }) => id === peer)) {
+      const reason = `a cluster has at most ${limits.membersMax} members; join as a worker, with a token from \`shoal token create --worker\``;
+      return openDoor({ type: 'refuse', peer, retry: false, reason });
+    }
     const member = { id: peer, name, addresses, voter: false };
     wishFor({ kind: 'admit', member, renews: false, asOf: now() });
   }

@@ -216,7 +216,7 @@ function uncertain(message: string): SubmitOutcome {
 }
 
 const full = unavailable('the cluster\'s state is full: delete some objects to make room for new ones '
-  + `(${limits.stateBytesMax >> 20} MiB at most)`);
+  + `(${limits.stateBytesMax >> 20} MiB, or up to ${limits.largeStateBytesMax >> 20} MiB if every member has a larger heap)`);
 
 const overloaded: SubmitOutcome = {
   ok: false,

@@ -10,6 +10,7 @@ import { limits } from '../../cluster/limits.ts';
 import { memoryLimits } from '../../cluster/limits/memory.ts';
 import type { Index } from '../../cluster/ids.ts';
 import type { Entry, SnapshotMeta } from '../../cluster/protocol/log.ts';
+import { featureLevels } from '../../cluster/release.ts';
 import { encodeChunks } from '../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Core } from '../core/core.ts';
@@ -38,12 +39,14 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   let under: SnapshotMeta | null = null;
   let savedLevel = levelOf(core.state);
 
+  const bytesMax = (): number => stateBytesMax(levelOf(core.state), core.config.heapBytesMax);
+
   function due(): boolean {
     if (under !== null) return false;
     // The snapshot tells an older release why it can't open this directory any more.
     if (core.config.release !== undefined && levelOf(core.state) > savedLevel) return true;
     // Near its end, how large it is has to be known better.
-    if (lastBytes + bytes >= limits.stateBytesMax && bytes >= limits.logBytesBeforeSnapshot) return true;
+    if (lastBytes + bytes >= bytesMax() && bytes >= limits.logBytesBeforeSnapshot) return true;
     if (bytes < lastBytes) return false;
     return entries >= entriesMax || bytes >= limits.logBytesBeforeSnapshot;
   }
@@ -82,6 +85,12 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
       lastBytes = size;
       savedLevel = levelOf(core.state);
     },
-    isFull: () => lastBytes >= limits.stateBytesMax,
+    isFull: () => lastBytes >= bytesMax(),
   };
+}
+
+/** How large the encoded state may grow. Earlier releases refuse a snapshot of over 1 GiB. */
+export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
+  const fitting = level < featureLevels.nodeHealth ? 0 : Math.min(limits.largeStateBytesMax, heapBytesMax * limits.stateShareOfHeap);
+  return Math.max(limits.stateBytesMax, fitting);
 }

@@ -83,9 +83,13 @@ export const logLimits = {
   /** A transfer that made no progress for this long starts again from what was acknowledged. */
   snapshotRetryMs: 1_000,
   /** A snapshot larger than this is refused: the state no longer fits this design. */
-  snapshotBytesMax: 1024 * 1024 * 1024,
+  snapshotBytesMax: 2047 * 1024 * 1024,
   /** A state that is larger than this, as a snapshot, takes no new objects. */
   stateBytesMax: 896 * 1024 * 1024,
+  /** From feature level 3 on, a peer with a larger heap than Node's default 4 GiB takes this share of it instead … */
+  stateShareOfHeap: 0.2,
+  /** … up to this. */
+  largeStateBytesMax: 1792 * 1024 * 1024,
   votersMax: 5,
   /** A learner is promoted only while it lags the best member by at most this many entries: else it would
    *  hold up commits until it has caught up. */

@@ -4,6 +4,7 @@
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
 
 import { join } from 'node:path';
+import { getHeapStatistics } from 'node:v8';
 import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
@@ -113,7 +114,7 @@ export async function startPeer(dir: string, given: Settings,
   };
   releaseStartupMemory();
   const stopReleasingMemory = releaseMemoryWhenIdle();
-  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy }, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy, heapBytesMax: getHeapStatistics().heap_size_limit }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }

@@ -3,30 +3,36 @@
 
 import { setFlagsFromString } from 'node:v8';
 import { Command } from 'commander';
+import { limits } from '../../cluster/limits.ts';
+import type { Traffic } from '../scale-traffic.ts';
 import { runScale } from '../scale.ts';
 import type { ScalePhase } from '../scale.ts';
 import { integer, minutes, seed } from './options.ts';
 
 interface ScaleFlags {
   readonly seed: number; readonly peers: number; readonly pods: number; readonly oneInDies: number;
-  readonly minutes: number;
+  readonly minutes: number; readonly members?: number;
 }
 
 /** As many as a cluster may have. */
-const peersMax = 1_000, podsMax = 30_000;
+const peersMax = 5_000, podsMax = 150_000;
 
 export function scaleCommand(): Command {
   return new Command('scale')
     .description('measure how long a large cluster takes to start pods and to recover from failures')
     .option('--seed <n>', 'the random seed', seed, 1)
     .option('--peers <n>', 'number of nodes', integer(3, peersMax), 1_000)
+    .option('--members <n>', 'let all but N nodes join as workers, and kill the leader and then its zone', integer(3, limits.membersMax))
     .option('--pods <n>', 'number of pods', integer(1, podsMax), 10_000)
     .option('--one-in-dies <n>', 'kill one node in N, as well as the leader', integer(2, peersMax), 50)
     .option('--minutes <n>', 'minimum simulated minutes', minutes, 10)
     .action(scale);
 }
 
-function scale(flags: ScaleFlags): void {
+function scale(flags: ScaleFlags, command: Command): void {
+  const { peers, members = peers } = flags;
+  if (members > peers) command.error('error: --members must not exceed --peers');
+  if (members > limits.membersMax) command.error(`error: a cluster has at most ${limits.membersMax} members; add --members 5`);
   // Else V8 looks through the whole heap each time that 64 MB of bytes were used beside it: all the time.
   setFlagsFromString('--external-memory-accounted-in-global-limit');
   const startedMs = performance.now();
@@ -44,9 +50,11 @@ function scale(flags: ScaleFlags): void {
     + `${Math.round(world.events() / realMs * 1_000)} a second, ${Math.round(rss / 2 ** 20)} MB`);
 }
 
-function phaseText({ name, simulatedMs, realMs, events, entries }: ScalePhase): string {
+function phaseText({ name, simulatedMs, realMs, events, entries, traffic }: ScalePhase): string {
+  const amount = ({ messages, bytes }: Traffic): string => `${Math.round(messages)} messages, ${(bytes / 1_000).toFixed(1)} kB`;
   return `${name}: ${seconds(simulatedMs)} simulated in ${seconds(realMs)} `
-    + `(${(simulatedMs / realMs).toFixed(1)}×), ${events} events, ${entries} entries`;
+    + `(${(simulatedMs / realMs).toFixed(1)}×), ${events} events, ${entries} entries`
+    + (traffic === undefined ? '' : `\n  each worker: ${amount(traffic.worker)}; the leader: ${amount(traffic.leader)}`);
 }
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 100_000 ? 1 : 0)} s`;

@@ -1,8 +1,9 @@
-// Committed entries are applied in order, a slice in each event.
+// Committed entries are applied in order, a slice in each event, and the state that they add up to is bounded.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createBacklog } from '../../../../actors/replication/backlog.ts';
+import { stateBytesMax } from '../../../../actors/replication/compaction.ts';
 
 function slicesOf(...batches) {
   const slices = [];
@@ -24,6 +25,11 @@ test('slices are cut by count and by size', () => {
 
 test('what exceeds the backlog\'s bound is applied at once', () => {
   assert.is(slicesOf([70_000, 1])[0], `1+${70_000 - 65_536}`);
+});
+
+test('the state may be larger with a larger heap, once every member can take its snapshot', () => {
+  const mebibytes = (level, heap) => Math.round(stateBytesMax(level, heap * 2 ** 20) / 2 ** 20);
+  assert.equal([mebibytes(3, 4_288), mebibytes(3, 6_000), mebibytes(3, 16_000), mebibytes(2, 16_000)], [896, 1_200, 1_792, 896]);
 });
 
 test.run();
