@@ -218,7 +218,7 @@ function status(world: KubeletWorld, name: string, path: string | undefined): re
   for (const key of path === 'all' ? [] : path.split('.')) {
     value = (value as Record<string, unknown> | undefined)?.[key];
   }
-  return stringify(value ?? null).trimEnd().split('\n');
+  return stringify(value ?? null, { aliasDuplicateObjects: false }).trimEnd().split('\n');
 }
 
 function setCondition(world, name, condition) {
@@ -243,7 +243,7 @@ function patchNode(world: KubeletWorld, input: string): readonly string[] {
 function node(world: KubeletWorld): readonly string[] {
   const found = get<Node>(world.state, nodeKey);
   const { labels, annotations } = found?.metadata ?? {};
-  return stringify({ labels, annotations, status: found?.status }).trimEnd().split('\n');
+  return stringify({ labels, annotations, status: found?.status }, { aliasDuplicateObjects: false }).trimEnd().split('\n');
 }
 
 /** What truly is on the machine. */

@@ -136,7 +136,7 @@ function yamlOf(world: World, plural: string, name: string, namespace: string): 
       ...rest,
     }),
   );
-  return stringify(shown);
+  return stringify(shown, { aliasDuplicateObjects: false });
 }
 
 function conditionsOf(world: World, plural: string, name: string, namespace: string): string {
