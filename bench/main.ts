@@ -18,6 +18,7 @@ import { benchPrediction, benchRehearse } from './rehearse.ts';
 import { benchScale, benchSim } from './sim.ts';
 import { benchStates } from './states.ts';
 import { benchVolume } from './volume.ts';
+import { benchWireguard } from './wireguard.ts';
 
 const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
   disk: benchDisk,
@@ -31,7 +32,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
-  growth: benchGrowth, volume: benchVolume,
+  growth: benchGrowth, volume: benchVolume, wireguard: benchWireguard,
   scale: benchScale, lab: benchLab,
 };
 /** These are trials now, and still run under their old command. */

@@ -11,7 +11,7 @@ import type { Host } from '../../test/e2e/hosts.ts';
 import type { Pair } from './report.ts';
 
 /** `pid` is a process in the network namespace that has `ip`. */
-interface End { readonly host: Host; readonly pid: number; readonly ip: string }
+export interface End { readonly host: Host; readonly pid: number; readonly ip: string }
 
 const seconds = 2;
 
@@ -30,7 +30,7 @@ export async function* compareThroughput(rounds = 15): AsyncGenerator<Pair> {
   }
 }
 
-async function podOn(cluster: HostCluster, host: HostPeer): Promise<End> {
+export async function podOn(cluster: HostCluster, host: HostPeer): Promise<End> {
   const { name, docker } = host;
   const spec = { nodeName: name, containers: [{ name: 'main', image: busybox, command: ['sleep', '3600'] }] };
   await host.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name, labels: { name } }, spec });
@@ -57,7 +57,7 @@ async function vethOn(host: Host, subnet: number, neighbour: Host): Promise<End>
 
 const inside = ({ pid }: End, ...command: readonly string[]): string[] => ['nsenter', '--net', `--target=${pid}`, ...command];
 
-async function gigabits(from: End, to: End): Promise<number> {
+export async function gigabits(from: End, to: End): Promise<number> {
   await to.host.ok(['iperf3', '--version']);
   const server = to.host.spawn(inside(to, 'iperf3', '--server', '--one-off', '--forceflush'));
   try {

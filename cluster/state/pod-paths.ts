@@ -11,6 +11,7 @@ import { everyNode, wireguardOf } from '../objects/node-wireguard.ts';
 import type { Detour, NodeWireguard } from '../objects/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
 import type { Node } from '../objects/types.ts';
+import { isWorkerNode } from '../objects/workers.ts';
 import type { PodPath } from '../ports/pod-network.ts';
 import { hashText } from '../random.ts';
 import { backendOf } from './network-settings.ts';
@@ -95,8 +96,6 @@ export function podPathsOf(backend: PodPaths['backend'], nodes: readonly Node[])
 
   return { backend, ends: new Map(ends.map((end) => [end.name, end])), between };
 }
-
-const isWorkerNode = ({ metadata }: Node): boolean => metadata.labels?.['shoal.dev/worker'] === 'true';
 
 const blocked: ChosenPath = { way: 'none', relay: null, mtu: null, trial: null, fallback: null };
 

@@ -3,6 +3,7 @@
 import { formatAddress, parseAddress, subnetAround } from '../../cluster/objects/ipv4.ts';
 import { defaultNetworkConfig, networkConfigObject } from '../../cluster/objects/network-config.ts';
 import type { Lan } from '../../cluster/objects/node-lans.ts';
+import type { WireguardHost } from '../../cluster/objects/node-wireguard.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 
 export interface SimPodNetwork {
@@ -26,7 +27,7 @@ const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6
 export function createSimPodNetwork(hasHost = false): SimPodNetwork {
   let plan: NetworkPlan | null = null, next = 0;
   return {
-    port: { configure(given) { plan = given; }, lans: () => lansIn(plan), ...hasHost && onRealHost },
+    port: { configure(given) { plan = given; }, lans: () => lansIn(plan), wireguard: () => wireguardIn(plan), ...hasHost && onRealHost },
     plan: () => plan,
     allocate(inUse) {
       const subnet = plan?.self?.subnet;
@@ -42,9 +43,15 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
   };
 }
 
-/** Each host is on the /16 around its address. Only floating addresses depend on that here. */
+/** Each host is on the /16 around its address. Only floating addresses and the choice of paths depend on that here. */
 function lansIn(plan: NetworkPlan | null): readonly Lan[] | null {
   const address = plan?.self?.address ?? '', number = parseAddress(address);
-  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange) === undefined) return null;
+  if (number === null || (plan?.config?.virtualIP ?? plan?.config?.loadBalancerRange ?? plan?.routing) === undefined) return null;
   return [{ range: subnetAround(number, 16), address }];
+}
+
+/** The key only has to be well formed, and different for each node. */
+function wireguardIn(plan: NetworkPlan | null): WireguardHost | null {
+  if (plan?.routing === undefined || plan.self === null) return null;
+  return { publicKey: `${String(parseAddress(plan.self.address)).padStart(42, 'A')}A=`, problem: null, mtu: 1_440 };
 }

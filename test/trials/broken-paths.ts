@@ -25,7 +25,8 @@ interface Fault {
 const namedWithinMs = 15_000, observeMs = 10_000;
 const app = 'shop', clusterIP = '10.96.0.20', nodePort = 30001;
 
-const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
+// The default backend would route around a broken pair.
+const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true, flags: ['--pod-network', 'auto'] });
 const { peers, router } = cluster;
 
 const faults: Readonly<Record<string, (leader: HostPeer, a: HostPeer, b: HostPeer) => Fault>> = {

@@ -1,5 +1,5 @@
-// Two hosts on networks that are not one plain LAN: pod traffic must pass, or Shoal must say why it doesn't.
-// Arguments select networks by name.
+// Two hosts with the backend `auto`, on networks that are not one plain LAN: pod traffic must pass, or Shoal must
+// say why it doesn't. Arguments select networks by name.
 
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
@@ -102,10 +102,9 @@ const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(
       await router.ok(['nft', '-f', '-'], `table ip nat {
         chain out { type nat hook postrouting priority 100; oifname lan0 masquerade; }
         chain in { type filter hook forward priority 0; oifname lan1 ct state new drop; }; }`);
-      await says(two, doctor, /^fail .* behind NAT/m);
-      await says(two, joining, /sees this machine as 10\.88\.0\.254/);
+      await says(two, doctor, /sees this machine as 10\.88\.0\.254.* behind NAT/);
       await two.start([...shoalCommand, ...joining, '--node-ip', two.ip]);
-      assert.match(two.log(), /warning: .* behind NAT/);
+      await says(one, ['status'], /The backend auto can't reach pods behind NAT, on host-2/);
       await says(one, ['status'], /host-1 gets no answer over the pod network from host-2/);
     },
   },
@@ -119,7 +118,7 @@ for (const name of chosen) {
   try {
     assert(one !== undefined && two !== undefined);
     console.log(name);
-    await Promise.all([one.start(), ...peers.map(({ docker }) => makeBusybox(docker))]);
+    await Promise.all([one.start([...shoalCommand, 'start', '--pod-network', 'auto']), ...peers.map(({ docker }) => makeBusybox(docker))]);
     await network.run({ one, two, router: hosts.router, token: (await shoal(one, 'token', 'create')).split('\n')[0] ?? '' });
     console.log('  ok');
   } catch (error) {
