@@ -18,7 +18,8 @@ test('the new CA waits for a member that lags', () => {
   const trustAt = (peer: number) => trustIn(world.machine(peer).life.peer.state());
   scene.until('the CA is stored', () => [1, 2, 3].every((peer) => trustAt(peer) !== null), 5_000);
   const old = trustAt(1).authority.cert;
-  scene.strike({ kind: 'clog', links: [[1, 3]], forMs: 1_000 });
+  const lagging = scene.leader().number === 3 ? 2 : 3;
+  scene.strike({ kind: 'clog', links: [[1, lagging], [5 - lagging, lagging]], forMs: 1_000 });
   let status = 0;
   const body = new TextEncoder().encode('{"graceSeconds":60}');
   world.request(1, { method: 'POST', path: '/shoal/v1/certificates/rotate', query: '', headers: {}, body }, {
@@ -27,7 +28,7 @@ test('the new CA waits for a member that lags', () => {
   let trustedByThird;
   scene.until('the new CA signs', () => {
     if (trustAt(1).authority.cert !== old) return true;
-    trustedByThird = trustAt(3).upcoming;
+    trustedByThird ??= trustAt(lagging).upcoming;
     return false;
   }, 8_000);
   assert.is(trustedByThird, trustAt(1).authority.cert);

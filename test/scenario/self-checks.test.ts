@@ -142,7 +142,8 @@ test('no node turns NotReady for having lost the log together with all others', 
   assert.equal(cluster.evicted(), []);
 });
 
-for (const [downMs, upMs] of [[4_000, 6_000], [7_000, 5_000]] as const) {
+// Noticing an outage takes 3 s. A taint's time has whole seconds, so the toleration of 5 s ends at least 4 s later.
+for (const [downMs, upMs] of [[4_000, 6_000], [6_000, 5_000]] as const) {
   test(`a link that is down for ${downMs} ms and up for ${upMs} ms moves no replica`, () => {
     const { scene, leader, victim, third, ...cluster } = setUp();
     const links = [leader, third].flatMap((peer) => [[peer, victim], [victim, peer]] as const);
