@@ -29,7 +29,9 @@ export interface ClusterView {
 export interface NodeView {
   readonly name: string;
   /** Null for a Node object that has no peer. */
-  readonly role: 'leader' | 'voter' | 'learner' | null;
+  readonly role: 'leader' | 'voter' | 'learner' | 'worker' | null;
+  /** For a worker, the member that serves it. */
+  readonly servedBy?: string | null;
   readonly status: 'Ready' | 'NotReady' | 'Cordoned' | 'Suspect' | 'Unreachable';
   readonly zone: string;
   readonly address: string;

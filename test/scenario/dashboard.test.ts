@@ -139,6 +139,17 @@ test('a replicated database is a lasting risk only once it has no copy to spare'
   assert.equal(risks(), [['peer-2', null, true], ['peer-1', 'data-db-0', true]]);
 });
 
+test('a worker is shown with its member, its use and its agents', () => {
+  const of = createScene({ ...calmPlan(1, 4), workers: 1 });
+  const worker = () => ask('overview', { of }).json.cluster.nodes.find(({ name }) => name === 'peer-4');
+  of.form();
+  of.until('a ready worker', () => worker()?.status === 'Ready', 60_000);
+  assert.is(worker().role, 'worker');
+  assert.match(worker().servedBy, /^peer-[123]$/);
+  assert.is(ask('node-actors?name=peer-4', { of }).json.node, 'peer-4');
+  of.until('its use', () => ask('usage?name=peer-4', { of }).json.nodes.length === 1, 20_000);
+});
+
 test('the actors of a deleted pod are forgotten', () => {
   const path = '/api/v1/namespaces/kube-system/pods', { spec } = scene.call(1, 'GET', `${path}/vault`).object;
   const find = () => scene.pods().find(({ metadata }) => metadata.name === 'vault');

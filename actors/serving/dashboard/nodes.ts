@@ -11,10 +11,10 @@ import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { apiPortKey } from '../../agents/kubelet/registration.ts';
 import { nodeOf } from '../../replication/member-nodes.ts';
-import type { MemberStatus } from '../../replication/status.ts';
+import type { MemberStatus, WorkerStatus } from '../../replication/status.ts';
 
-export function nodesOf(state: State, members: readonly MemberStatus[]): NodeView[] {
-  const byName = new Map(members.map((member) => [member.name, member]));
+export function nodesOf(state: State, members: readonly MemberStatus[], workers: readonly WorkerStatus[] = []): NodeView[] {
+  const byName = new Map([...workers, ...members].map((member) => [member.name, member]));
   const names = new Set([...byName.keys(), ...list(state, resources.nodes).map(({ metadata }) => metadata.name)]);
   return [...names].map((name) => {
     const node = nodeOf(state, name);
@@ -22,6 +22,7 @@ export function nodesOf(state: State, members: readonly MemberStatus[]): NodeVie
     return {
       name,
       role: member === undefined ? null : roleOf(member),
+      ...member !== undefined && 'servedBy' in member && { servedBy: member.servedBy },
       status: statusOf(node, member),
       zone: node?.metadata.labels?.['topology.kubernetes.io/zone'] ?? '',
       address: addressOf(node),
@@ -53,13 +54,14 @@ export function serversOf(state: State, members: readonly MemberStatus[]): strin
 const addressOf = (node: Node | null): string =>
   node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '';
 
-function roleOf({ leader, voter }: MemberStatus): NodeView['role'] {
-  if (leader) return 'leader';
-  return voter ? 'voter' : 'learner';
+function roleOf(peer: MemberStatus | WorkerStatus): NodeView['role'] {
+  if ('servedBy' in peer) return 'worker';
+  if (peer.leader) return 'leader';
+  return peer.voter ? 'voter' : 'learner';
 }
 
 /** Gossip comes first: without a quorum, nobody updates the Node's conditions. */
-function statusOf(node: Node | null, member: MemberStatus | undefined): NodeView['status'] {
+function statusOf(node: Node | null, member: Pick<MemberStatus, 'liveness'> | undefined): NodeView['status'] {
   if (member?.liveness === 'dead') return 'Unreachable';
   if (member?.liveness === 'suspect') return 'Suspect';
   if (node === null || !isReadyNode(node)) return 'NotReady';

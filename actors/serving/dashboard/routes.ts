@@ -17,7 +17,7 @@ import type { Problem } from '../../../cluster/protocol/status.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Core } from '../../core/core.ts';
 import { nodeOf } from '../../replication/member-nodes.ts';
-import type { PeerStatus } from '../../replication/status.ts';
+import type { MemberStatus, PeerStatus, WorkerStatus } from '../../replication/status.ts';
 import type { ActorQueries } from './actor-queries.ts';
 import { eventsOf } from './events.ts';
 import { nodesOf, serversOf } from './nodes.ts';
@@ -86,7 +86,7 @@ export function createDashboardRoutes(
 
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
-    const { name: peer, quorum, term, survives, members, problems } = sources.status();
+    const { name: peer, quorum, term, survives, members, workers, problems } = sources.status();
     const decisions = new Map<string, boolean>();
     const mayList: MayList = (resource, within) => {
       const key = `${resource} ${within}`;
@@ -95,7 +95,7 @@ export function createDashboardRoutes(
     };
     const cluster = !mayList(resources.nodes, '') ? null : {
       term, survives,
-      nodes: nodesOf(state, members),
+      nodes: nodesOf(state, members, workers),
       problems: problems.map(({ message }) => message),
       timeline: sources.timeline(),
     };
@@ -120,11 +120,16 @@ export function createDashboardRoutes(
       return { nodes: [], pods: readings.flatMap(({ pods }) => pods).filter((pod) => pod.namespace === namespace && pod.name === name) };
     }
     if (!may('list', 'nodes', '')) return { nodes: [], pods: [] };
-    const readings = read(sources.status().members.map((member) => member.name).filter((each) => name === '' || each === name));
+    const readings = read(peers().map((peer) => peer.name).filter((each) => name === '' || each === name));
     return {
       nodes: readings.map(({ node }) => node),
       pods: name === '' ? [] : readings.flatMap(({ pods }) => pods).filter((pod) => may('list', 'pods', pod.namespace)),
     };
+  }
+
+  function peers(): readonly (MemberStatus | WorkerStatus)[] {
+    const { members, workers = [] } = sources.status();
+    return [...members, ...workers];
   }
 
   function podActors(namespace: string, name: string, respond: Respond): void {
@@ -146,7 +151,7 @@ export function createDashboardRoutes(
   }
 
   function actorsOn(node: string, selectors: readonly string[], respond: Respond): void {
-    const member = sources.status().members.find(({ name }) => name === node);
+    const member = peers().find(({ name }) => name === node);
     if (member === undefined) return respond(failure(404, 'NotFound', `node "${node}" has no peer`));
     if (member.liveness === 'dead') return respond(unavailable(`node "${node}" is unreachable`));
     sources.actors.ask(member.id, selectors, (report) => respond(report !== null ? json(report)

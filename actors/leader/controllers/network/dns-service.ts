@@ -10,6 +10,7 @@ import { formatAddress } from '../../../../cluster/objects/ipv4.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../../cluster/objects/path-report.ts';
 import type { Endpoints, KubeObject, Node, Service } from '../../../../cluster/objects/types.ts';
+import { isWorkerNode } from '../../../../cluster/objects/workers.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -40,9 +41,9 @@ function concerns({ type, key, object, previous }: Change): boolean {
   return type === 'DELETED' || usableServer(previous as Node | null) !== usableServer(object as Node);
 }
 
-/** Only a node that probes the pod network is known to be on it. */
+/** Only a node that probes the pod network is known to be on it. A worker must not answer for other nodes' pods. */
 const usableServer = (node: Node | null): string | null =>
-  (node !== null && isReadyNode(node) && reportOf(node) !== null ? serverOf(node) : null);
+  (node !== null && !isWorkerNode(node) && isReadyNode(node) && reportOf(node) !== null ? serverOf(node) : null);
 
 function reconcile(state: State, _: string, context: ReconcileContext): Reconciliation {
   const service = get<Service>(state, serviceKey), stored = get<Endpoints>(state, endpointsKey);

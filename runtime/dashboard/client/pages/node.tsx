@@ -22,6 +22,7 @@ export function NodePage({ view, route }: PageProps): VNode {
   const facts = node && {
     Status: <Status {...node} />,
     Role: capitalize(node.role ?? 'no peer'),
+    ...node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' },
     Address: node.address,
     Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)} GiB`,
     Version: node.version,

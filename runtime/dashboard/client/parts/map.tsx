@@ -75,7 +75,7 @@ function Tile(
     <li class={`node ${tone} ${role ?? ''}`} aria-label={[name, role, status].filter(Boolean).join(', ')}>
       <div class="name">
         <a href={href(['nodes', name])} title={name}>{name}</a>
-        {votes && <span class="role">{capitalize(role)}</span>}
+        {(votes || (isRoomy && role === 'worker')) && <span class="role">{capitalize(role)}</span>}
       </div>
       {(isRoomy || votes || tone !== 'good') && (
         <small>{details.filter(Boolean).join(' · ')}</small>
