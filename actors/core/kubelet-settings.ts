@@ -1,6 +1,10 @@
 // What the kubelet is told about its node when the peer starts.
 
+import type { EngineFeature } from '../../cluster/ports/engine-capabilities.ts';
+
 export interface KubeletSettings {
+  /** Absent if the engine isn't restricted, as in a simulation. */
+  readonly features?: readonly EngineFeature[];
   /** The port that serves the kubelet's metrics, for the Node's `daemonEndpoints`. */
   readonly port?: number | undefined;
   /** Holds the folders of CSI drivers, device plugins and pods. */
@@ -16,3 +20,6 @@ export interface KubeletSettings {
   /** Unused images are removed when their disk is `high` percent full, until it is `low` percent full. */
   readonly imageGc?: { readonly high: number; readonly low: number } | undefined;
 }
+
+export const hasFeature = (settings: KubeletSettings | undefined, feature: EngineFeature): boolean =>
+  settings?.features?.includes(feature) ?? true;

@@ -28,8 +28,12 @@ export interface Probe extends Handler {
 }
 
 export interface ContainerLifecycle {
-  /** `Always` on an init container makes it a sidecar. */
+  /** Replaces the pod's. `Always` on an init container makes it a sidecar. */
   readonly restartPolicy?: string;
+  /** The first rule that matches an exit code takes precedence over the policy. */
+  readonly restartPolicyRules?: readonly {
+    readonly action: string; readonly exitCodes?: { readonly operator: string; readonly values?: readonly number[] };
+  }[];
   readonly startupProbe?: Probe;
   readonly readinessProbe?: Probe;
   readonly livenessProbe?: Probe;

@@ -3,10 +3,11 @@
 import { parseQuantity } from './quantity.ts';
 import type { PodSpec, ResourceList } from './types.ts';
 import type { Loose } from './json.ts';
+import { hasPodResources } from './pod-resources.ts';
 
 /** Source: Kubernetes, "Pod Quality of Service Classes". Only cpu and memory count. */
 export function qosClass(spec: Loose<PodSpec>): 'Guaranteed' | 'Burstable' | 'BestEffort' {
-  const containers = [...(spec.initContainers ?? []), ...(spec.containers ?? [])];
+  const containers = hasPodResources(spec) ? [spec] : [...(spec.initContainers ?? []), ...(spec.containers ?? [])];
   let any = false, guaranteed = true;
   for (const { resources } of containers) {
     for (const name of ['cpu', 'memory']) {

@@ -61,7 +61,7 @@ export function requestOf(pod: Pick<Pod, 'spec'>): PodRequest {
   return { ...combine(own, amountsOf({ resources: { requests: spec.overhead } }, false), add), hostPorts };
 }
 
-/** Shoal's API refuses pod-level resources, but a rehearsal meets them in Kubernetes' pods. */
+/** The pod's own requests take the place of its containers'. A template doesn't have their defaults yet. */
 function withPodLevel(own: Amounts, spec: object): Amounts {
   const { resources } = spec as Pick<Container, 'resources'>;
   if (resources === undefined) return own;

@@ -154,6 +154,7 @@ export interface PodSpec extends PodPlacement {
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly terminationGracePeriodSeconds?: number;
   readonly runtimeClassName?: string; readonly overhead?: ResourceList;
+  readonly resources?: ResourceRequirements; readonly hostUsers?: boolean;
   readonly nodeName?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly tolerations?: readonly Toleration[];
@@ -182,6 +183,7 @@ export interface ContainerStatus {
   readonly state?: ContainerState; readonly lastState?: ContainerState;
   /** What is in force, and the requests that the node has set aside. They differ from the spec during a resize. */
   readonly resources?: ResourceRequirements; readonly allocatedResources?: ResourceList;
+  readonly volumeMounts?: readonly Pick<VolumeMount, 'name' | 'mountPath' | 'readOnly' | 'recursiveReadOnly'>[];
 }
 
 export interface PodStatus {

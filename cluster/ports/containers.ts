@@ -84,6 +84,10 @@ export interface SandboxSpec {
   readonly hidden?: true;
   /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
   readonly runtimeHandler?: string;
+  /** The pod gets a cgroup of its own with these, which holds all its containers. Needs `PodLevelResources`. */
+  readonly resources?: ContainerResources;
+  /** The pod's users are mapped to unprivileged ones of the host. Needs `UserNamespaces`. */
+  readonly userNamespace?: true;
   /** Kernel parameters of the sandbox's network and IPC namespaces, by dotted name. */
   readonly sysctls?: Readonly<Record<string, string>>;
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number;
@@ -108,6 +112,8 @@ export interface ContainerSpec {
   readonly memoryLimitBytes: number;
   /** Its sandbox has a `runtimeHandler`, which applies to it too. */
   readonly usesSandboxHandler?: true;
+  /** Its sandbox has `resources`. */
+  readonly inPodCgroup?: true;
   /** The most processes and threads that it may have. */
   readonly pidsLimit?: number;
   readonly stdin: boolean;
@@ -118,6 +124,10 @@ export interface ContainerSpec {
   /** In any order. */
   readonly mounts?: readonly ContainerMount[];
   readonly devices?: readonly ContainerDevice[];
+  /** Names of the Container Device Interface. Needs `CDI`. */
+  readonly cdiDevices?: readonly string[];
+  /** From device plugins, for the engine's low-level runtime. */
+  readonly annotations?: Readonly<Record<string, string>>;
   /** The container or the sandbox whose process namespace it shares; absent: it has one of its own. */
   readonly processesOf?: string;
   /** It shares the host's process or IPC namespace instead. */
@@ -136,6 +146,8 @@ export interface ContainerMount {
   readonly source: string;
   readonly target: string;
   readonly readOnly: boolean;
+  /** Mounts below the source are read-only too. Needs `RecursiveReadOnlyMounts`. */
+  readonly recursiveReadOnly?: true;
   readonly propagation?: 'HostToContainer' | 'Bidirectional';
   /** Shoal made the source, so the runtime may give it an SELinux label. Never set for a path of the host's owner. */
   readonly relabel?: true;

@@ -18,6 +18,12 @@ export interface EngineCapabilities {
   readonly cgroupsById: boolean;
 }
 
+/** These also depend on the engine's version and its host, so each node finds out for itself and says so on its Node. */
+export type EngineFeature = 'CDI' | 'PodLevelResources' | 'RecursiveReadOnlyMounts' | 'UserNamespaces';
+
+/** Lists a node's features, separated by commas. */
+export const engineFeaturesAnnotation = 'shoal.dev/runtime-features';
+
 const containerEngine: EngineCapabilities = {
   images: true, hostPrograms: false, isolation: true, runtimeHandlers: true, pidLimits: true, cgroupsById: true,
 };

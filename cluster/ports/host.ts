@@ -3,6 +3,7 @@
 
 import type { ContactsPort } from './contacts.ts';
 import type { CsiEvent, CsiPort } from './csi.ts';
+import type { DevicesEvent, DevicesPort } from './devices.ts';
 import type { DnsEvent, DnsPort } from './dns.ts';
 import type { FloatingIpPort, FloatingIpReply } from './floating-ip.ts';
 import type { ImageStoreEvent, ImageStorePort } from './image-store.ts';
@@ -24,6 +25,7 @@ export interface HostContract<Port, Event> {
 /** One line per port: `readonly name: HostContract<NamePort, NameEvent>`. */
 export interface HostContracts {
   readonly csi: HostContract<CsiPort, CsiEvent>;
+  readonly devices: HostContract<DevicesPort, DevicesEvent>;
   readonly dns: HostContract<DnsPort, DnsEvent>;
   readonly floatingIp: HostContract<FloatingIpPort, FloatingIpReply>;
   readonly imageStore: HostContract<ImageStorePort, ImageStoreEvent>;

@@ -20,6 +20,8 @@ import type { EngineReach } from '../network/engine-reach.ts';
 import type { ClusterImages } from './images/pod-images.ts';
 import { hostCgroups } from './shared/host-cgroups.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
+import type { EngineFeature } from '../../cluster/ports/engine-capabilities.ts';
+import { dockerFeatures } from './docker/features.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -45,6 +47,7 @@ export type Containers = ContainersPort & {
   readonly version: string;
   /** Null: none is used. */
   readonly engine: string | null;
+  readonly features: readonly EngineFeature[];
   readonly files?: EngineFiles;
   readonly storage: RuntimeStorage;
   close(): Promise<void>;
@@ -73,7 +76,7 @@ export async function probeEngineReach(settings: EngineSettings): Promise<Engine
 
 async function openContainerd(options: ContainersOptions): Promise<Containers> {
   const { endpoint: socket, owner, dir, hostIP, podNetwork, images, podLogs, deliver, log } = options;
-  const { checkContainerd } = await import('./containerd/check.ts');
+  const { checkContainerd, containerdFeatures } = await import('./containerd/check.ts');
   const { createContainerdRuntime } = await import('./containerd.ts');
   const { version, problems } = await checkContainerd(socket);
   const network = podNetwork?.openBridge(dir);
@@ -92,7 +95,7 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
     const { removeLeftovers } = await import('./containerd/leftovers.ts');
     await removeLeftovers(socket, () => false);
   }
-  return Object.assign(runtime, { version: engine, engine, uninstall });
+  return Object.assign(runtime, { version: engine, engine, uninstall, features: await containerdFeatures(socket, engine) });
 }
 
 /** Without this, the node's pods would run twice, on the same addresses and volumes. */
@@ -123,7 +126,8 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images, podLogs });
-    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(withApiVersion(new Dockerode()), dir), engine });
+    const docker = withApiVersion(new Dockerode()), features = await dockerFeatures(found && docker, engine, reachesPods);
+    return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(docker, dir), engine, features });
   }
   if ('isSlow' in discovery) throw new Error(`${problem}; try again once \`docker info\` answers, or use --runtime process`);
   if (choice === 'docker') {
@@ -141,5 +145,5 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
   const runtime = createProcessRuntime({
     dir, deliver, builtins, hostIP, log, podLogs,
   });
-  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir, runtime.logOf), engine: null });
+  return Object.assign(runtime, { version: 'process://1', storage: processStorage(dir, runtime.logOf), engine: null, features: [] });
 }

@@ -26,7 +26,7 @@ import { mountConfig } from './docker/mounts.ts';
 import { openFileLimits } from './docker/open-files.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
-import { observeSandbox, startSandbox } from './docker/sandbox.ts';
+import { observeSandbox, podCgroupLabel, startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
@@ -44,6 +44,7 @@ import { featuresOf, forgetFeatures } from './docker/features.ts';
 import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
+import { removePodCgroup } from './shared/pod-cgroup.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -166,7 +167,7 @@ async function createContainer({ docker, owner, messages, pulled, images }: Mach
   ]];
   const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, local.name)]);
   const { user, ...confined } = await confinement(docker, { ...spec, image: local.name });
-  const sandbox = spec.usesSandboxHandler || spec.attempt > 0 ? await docker.getContainer(spec.sandbox).inspect() : null;
+  const sandbox = spec.usesSandboxHandler || spec.inPodCgroup || spec.attempt > 0 ? await docker.getContainer(spec.sandbox).inspect() : null;
   // Docker would create a container that can never start, and that would count as one more restart.
   if (sandbox?.State.Running === false) throw new Error(`sandbox ${spec.sandbox} is not running`);
   pulled.used(spec.image);
@@ -193,16 +194,24 @@ async function createContainer({ docker, owner, messages, pulled, images }: Mach
       ...spec.processesOf === undefined ? {} : { PidMode: `container:${spec.processesOf}` },
       ...confined,
       ...await mountConfig(mounts, seLinux),
-      Devices: spec.devices?.map(({ source, target, permissions }) =>
-        ({ PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions })),
+      ...deviceConfig(spec),
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
       Runtime: spec.usesSandboxHandler ? sandbox?.HostConfig.Runtime : undefined, PidsLimit: spec.pidsLimit,
+      CgroupParent: spec.inPodCgroup ? sandbox?.HostConfig.CgroupParent : undefined,
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },
     },
   });
   return { value: container.id };
+}
+
+function deviceConfig({ devices = [], cdiDevices = [], annotations }: ContainerSpec): Dockerode.HostConfig {
+  return {
+    Devices: devices.map(({ source, target, permissions }) => ({ PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions })),
+    ...cdiDevices.length > 0 && { DeviceRequests: [{ Driver: 'cdi', DeviceIDs: [...cdiDevices] }] },
+    ...annotations && { Annotations: annotations },
+  };
 }
 
 function limitsOf(resources: ContainerResources): Dockerode.HostConfig {
@@ -242,15 +251,18 @@ async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Don
 }
 
 async function remove(machine: Machine, id: string): Promise<Done> {
-  const name = await nameOf(machine.docker, id);
-  if (name !== null) await erase(machine, id, name);
+  const info = await inspected(machine.docker, id);
+  if (info !== null) await erase(machine, id, info.Name);
+  const cgroup = info?.Config.Labels[podCgroupLabel];
+  // A container's labels include its image's, so only a sandbox's count.
+  if (cgroup !== undefined && info?.Config.Labels[label.kind] === 'sandbox') await removePodCgroup(cgroup);
   return { value: id };
 }
 
 /** Null where it is gone. */
-async function nameOf(docker: Dockerode, id: string): Promise<string | null> {
+async function inspected(docker: Dockerode, id: string): Promise<Dockerode.ContainerInspectInfo | null> {
   try {
-    return (await docker.getContainer(id).inspect()).Name;
+    return await docker.getContainer(id).inspect();
   } catch (error) {
     if (statusOf(error) === 404) return null;
     throw error;

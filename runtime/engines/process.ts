@@ -252,7 +252,9 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     if (commandLine(spec, builtins).length === 0) {
       throw refused(`image "${spec.image}" has no entrypoint: the container needs a command`);
     }
-    const mounts = namespaces.select(spec.mounts ?? []);
+    // A process sees the host's devices, so only those under another name need a mount.
+    const renamed = (spec.devices ?? []).filter(({ source, target }) => source !== target).map(({ source, target }) => ({ source, target, readOnly: false }));
+    const mounts = namespaces.select([...spec.mounts ?? [], ...renamed]);
     if ('error' in mounts) throw refused(mounts.error);
     const record = { id, spec: { ...spec, mounts }, imageId: image, logPath: podLogs?.prepare(spec) };
     records.saveContainer(record);

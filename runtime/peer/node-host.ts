@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { PeerConfig } from '../../actors/core/core.ts';
 import type { ContainersPort, PeerEvent, Ports } from '../../cluster/ports.ts';
 import { openContainers } from '../engines/containers.ts';
+import { openDevices, standardCdiDirs } from '../engines/devices.ts';
 import { requireSharedFiles } from '../engines/docker/engine-files.ts';
 import type { ClusterImages } from '../engines/images/pod-images.ts';
 import { createProbes } from '../engines/probes.ts';
@@ -20,6 +21,7 @@ import { createDns, loopbackDnsAddress } from '../network/dns.ts';
 import { createFloatingIps } from '../network/floating-ip.ts';
 import { createPaths } from '../network/paths.ts';
 import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilter.ts';
+import { createCsi } from '../storage/csi.ts';
 import { createReplicatedStorage } from '../storage/replicated.ts';
 import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumeTasks } from '../storage/tasks.ts';
@@ -60,13 +62,15 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
     hostIP: given.hostIP, deliver: flows.intercept(deliver), log,
   }));
   const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver });
-  const { files } = containers;
+  const { files, features } = containers;
   if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
   const settings = { ...given, engine: containers.engine };
   if (settings.engine !== given.engine) writeSettings(dir, settings);
   if (settings.engine !== null) passBridgeThroughNetfilter(warn);
   const kubeletRoot = await withRoomAsync(dir, () => prepareKubeletRoot(dirs, files));
-  const kubelet = { ...await kubeletSettings(dir, settings, containers.name, warn), rootDir: kubeletRoot.path };
+  const kubelet = { ...await kubeletSettings(dir, settings, containers.name, warn), rootDir: kubeletRoot.path, features };
+  const cdiDirs = features.includes('CDI') ? null : standardCdiDirs;
+  const devices = await openDevices({ dir, kubeletRoot: kubeletRoot.path, cdiDirs, deliver, log });
   const clock = createClock(deliver);
   const dns = createDns({ deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(peerId));
@@ -80,6 +84,7 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
     deliver, frontRecord: (volume) => frontRecord(dir, volume),
   });
   const replicatedStorage = createReplicatedStorage({ dir, hostIP: settings.hostIP, addressBehindNat: traffic.addressBehindNat, deliver });
+  const csi = createCsi({ dir, kubeletRoot: kubeletRoot.path, deliver, log: warn });
   const paths = createPaths({
     name: settings.name, hostIP: settings.hostIP, onHost: settings.engine === null, bridge: traffic.bridge, trialSite: traffic.trialSite,
     deliver, warn,
@@ -92,7 +97,7 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
     config: { ...nodeConfig(dir, settings, containers.version), kubelet },
     ports: {
       podNetwork: traffic, floatingIp,
-      dns, probes, pressure, watchdog, replicatedStorage, ...paths && { paths },
+      devices, dns, probes, pressure, watchdog, replicatedStorage, csi, ...paths && { paths },
       clock, random: createRandomPort(), containers, traffic,
       volumeTasks: createVolumeTasks({ dir, pidsOf: containerProcesses(containers.name, join(dir, 'runtime')), deliver }),
       volumes: createVolumes({ dir, kubeletRoot, engine: containers.files, deliver, log: warn }),
@@ -100,10 +105,12 @@ export async function openNodeHost({ dir, given, peerId, imageStore, deliver, lo
     },
     async close() {
       await floatingIp.close();
+      devices.close();
       probes.close();
       paths?.close();
       watchdog.close();
       replicatedStorage.close();
+      csi.close();
       await Promise.all([traffic.close(), containers.close()]);
       clock.close();
     },

@@ -11,7 +11,7 @@ import { unreachable } from '../../../cluster/assert.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { StreamsRequest } from '../../../cluster/protocol/request.ts';
 import { parseTime } from '../../../cluster/objects/time.ts';
-import type { ConfigMap, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
+import type { ConfigMap, Pod, ResourceList, Secret, Service } from '../../../cluster/objects/types.ts';
 import type { FlowTarget } from '../../../cluster/flow.ts';
 import type { ContainerFact, ContainersEvent, SandboxFact } from '../../../cluster/ports.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
@@ -36,7 +36,7 @@ import { createRegistration } from './registration.ts';
 import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
 import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
-import { runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
+import { featureRejection, runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
 import { pressureRejection } from '../pressure/conditions.ts';
 import { createEvictionManager } from '../pressure/eviction-manager.ts';
 import { reviewResizes } from './resizes.ts';
@@ -48,6 +48,8 @@ import type { StatsPages } from '../stats/pages.ts';
 import { newDistribution, observe } from '../../../cluster/metrics.ts';
 import type { Distribution } from '../../../cluster/metrics.ts';
 import type { FencingAgent } from '../fencing/agent.ts';
+import { createDeviceManager } from './devices.ts';
+import type { DeviceManager } from './devices.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -56,7 +58,7 @@ export interface Kubelet {
   /** What was applied, in order; after a snapshot, what leads from the old state to it. */
   changes(concerns: Concerns): void;
   fact(event: ContainersEvent): void;
-  readonly on: { csi(): void };
+  readonly on: { csi(): void; devices: DeviceManager['event'] };
   /** Whether pods can run here, for this peer's beat. */
   ready(): { readonly ready: boolean; readonly reason: string };
   /** What is not asked for by the pods that hold a share of this node. */
@@ -87,7 +89,11 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
   const pods = new Map<string, PodActor>(), nodeName = services.self.name;
   /** Pods that fit once those are gone whose objects were deleted by force: their programs still stop. */
   const waiting = new Map<string, Pod>();
-  const registration = createRegistration(services, () => evictions.conditions());
+  /** The pods that had a running container and no actor in the last list. */
+  let unowned: readonly string[] = [];
+  const livePods = (): string[] => [...holders().map(({ metadata }) => metadata.uid), ...unowned];
+  const devices = createDeviceManager(services, livePods, () => registration.changed(false));
+  const registration = createRegistration(services, () => evictions.conditions(), devices.inventory);
   const sweeper = createSweeper(services);
   const puller = createPuller(services, recorder);
   const volumes = createVolumeManager(services, recorder, puller.pull);
@@ -136,6 +142,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
       for (const pod of found) run(pod, ofPod(pod.metadata.uid, sandboxes, containers));
       services.trace('kubelet', 'adopted', { pods: found.length, containers: containers.length });
     }
+    unowned = containers.filter(({ pod, state }) => state === 'running' && !pods.has(pod.uid)).map(({ pod }) => pod.uid);
     resize();
     if (!postponed) {
       sweeper.sweep(sandboxes, containers, isOwned);
@@ -177,15 +184,18 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
     if (verdict !== null) recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     const rejected = verdict === null ? null
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
-    const parts = { recorder, puller, volumes, lookup, fencing, over: () => drop(uid) };
+    const parts = { recorder, puller, volumes, lookup, devices, fencing, over: () => drop(uid) };
     pods.set(uid, createPodActor(services, parts, { pod, ...found, verdict: rejected }));
   }
 
   function judge(pod: Pod, others: readonly Pod[]): Verdict | null {
     const { capacity, nodeInfo } = services.self;
     const namespace = get(services.state(), objectKey(resources.namespaces, '', pod.metadata.namespace ?? ''));
-    const allocatable = registration.node()?.status?.allocatable;
+    // A pod that the scheduler has placed waits for a plugin that is restarting, and isn't failed.
+    const pluggedIn = Object.entries(devices.inventory()).filter(([, { total }]) => total > 0).map(([name, { total }]) => [name, String(total)]);
+    const allocatable = { ...registration.node()?.status?.allocatable, ...Object.fromEntries(pluggedIn) as ResourceList };
     return runtimeRejection(runtimeOf(nodeInfo), pod, namespace?.metadata.labels)
+      ?? featureRejection(services.self.kubelet?.features, pod)
       ?? appArmorRejection(pod, services.self.kubelet?.appArmor === true)
       ?? pressureRejection(pod, evictions.active())
       ?? rejection(pod, others, { ...capacity, allocatable, labels: registration.labels() });
@@ -283,7 +293,7 @@ export function createKubelet(services: PeerServices, recorder: Recorder, fencin
       machine.send({ type: 'runtime-up' });
     },
     changes: changed,
-    on: { csi: volumes.driversChanged },
+    on: { csi: volumes.driversChanged, devices: devices.event },
     fact,
     beginShutdown() {
       shuttingDown = true;

@@ -5,7 +5,7 @@
 
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { RuntimeCall } from '../../../cluster/ports.ts';
+import type { ContainerSpec, RuntimeCall } from '../../../cluster/ports.ts';
 import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
 import type { Recorder } from '../../recorder.ts';
 import { startRoot } from '../../root.ts';
@@ -25,6 +25,9 @@ import { createReporter } from './reporter.ts';
 import { createResizer } from '../pod/resizer.ts';
 import { countProbe } from '../pod/probe-counts.ts';
 import type { FencingAgent } from '../fencing/agent.ts';
+import { hasFeature } from '../../core/kubelet-settings.ts';
+import { hasRestartAllRule } from '../pod/restart-all.ts';
+import type { DeviceManager } from './devices.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -58,6 +61,7 @@ export interface PodActorParts {
   readonly puller: Puller;
   readonly volumes: VolumeManager;
   readonly lookup: Lookup;
+  readonly devices?: DeviceManager;
   readonly fencing?: FencingAgent | undefined;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
@@ -78,6 +82,8 @@ export function createPodActor(
   });
   const reporter = createReporter(services, input.pod, { view, over: parts.over });
   const inputs: (() => void)[] = [];
+  const restartsAll = hasRestartAllRule(facts);
+  const isRestartingAll = (): boolean => restartsAll && machine.snapshot().matches({ active: { sandboxed: 'restartingAll' } });
   let stopped = false;
 
   function handle(work: () => void): void {
@@ -86,6 +92,8 @@ export function createPodActor(
       next();
       // The pod machine hears of this first, so that no container restarts into a dead sandbox.
       if (currentSandbox(facts)?.fact.running !== true) machine.send({ type: 'sandbox.died' });
+      // Likewise, so that no container restarts alone when a rule restarts them all.
+      if (restartsAll && !isRestartingAll()) machine.send({ type: 'rules.check' });
       containers.broadcast({ type: 'facts.changed' });
       machine.send({ type: 'facts.changed' });
       resizer.factsChanged();
@@ -104,6 +112,7 @@ export function createPodActor(
       facts, verdict, sandboxError, ended, resizeError: resizer.error(),
       container: snapshot.matches({ active: 'shuttingDown' }) ? unready : containers.view,
       stopped: ended || snapshot.matches('stopped'),
+      restartingAll: isRestartingAll(), recursesReadOnly: hasFeature(deps.settings, 'RecursiveReadOnlyMounts'),
       initializing: snapshot.matches({ active: { sandboxed: 'initializing' } }),
       initialized: initIndex >= initContainersOf(facts.pod).length,
     };
@@ -160,7 +169,7 @@ export function createPodActor(
 const timeOf = (services: PeerServices): Time => ({ nowMs: services.nowMs(), wallMs: services.wallMs() });
 
 function dependencies(
-  services: PeerServices, { recorder, puller, volumes, lookup, fencing }: PodActorParts, facts: PodContext,
+  services: PeerServices, { recorder, puller, volumes, lookup, devices, fencing }: PodActorParts, facts: PodContext,
   handle: Handle, isStopped: () => boolean,
 ): PodDependencies {
   const { self, clock } = services;
@@ -177,7 +186,10 @@ function dependencies(
       return puller.pull(request.image, reply, facts.pod);
     }
     if (request.call === 'create-container') {
-      return volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', request.container, reply);
+      const create = (spec: ContainerSpec): void => {
+        if (!isStopped()) volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', spec, reply);
+      };
+      return devices === undefined ? create(request.container) : devices.attach(facts.pod, request.container, create, reply);
     }
     if (request.call === 'start-container' && fencing !== undefined) {
       const sandbox = facts.containers.find(({ fact }) => fact.id === request.id)?.fact.sandbox ?? '';
@@ -203,6 +215,7 @@ function dependencies(
       const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);
       recorder.event(facts.pod, level, reason, message, null, field);
     },
+    supersedeRuns() { facts.superseded = new Set(facts.containers.filter(({ fact }) => fact.state === 'exited').map(({ fact }) => fact.id)); },
     mountVolumes() {
       if (facts.volumes !== 'unknown') return;
       facts.volumes = 'mounting';

@@ -18,6 +18,8 @@ import type { PeerServices, SubmitOutcome } from '../../services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/node-release.ts';
 import { workerLabel } from '../../../cluster/objects/workers.ts';
+import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
+import { engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
 
 export interface Registration {
   start(): void;
@@ -34,7 +36,7 @@ export const apiPortKey = 'shoal.dev/api-port';
 const peerIdKey = 'shoal.dev/peer-id';
 
 export function createRegistration(
-  services: PeerServices, conditions: () => readonly Condition[] = () => [],
+  services: PeerServices, conditions: () => readonly Condition[] = () => [], devices: () => DeviceInventory = () => ({}),
 ): Registration {
   const { self } = services;
   const key = keyOf(resources.nodes, { metadata: { name: self.name } });
@@ -48,7 +50,7 @@ export function createRegistration(
   function check(): void {
     timer = null;
     if (!started || stopped || left || writing) return;
-    const op = registrationOp(services, stored(), conditions());
+    const op = registrationOp(services, stored(), conditions(), devices());
     registered ||= op === null;
     if (op === null) return;
     writing = true;
@@ -74,7 +76,7 @@ export function createRegistration(
       if (deleted && registered) left = true;
       else if (timer === null) check();
     },
-    done: () => registrationOp(services, stored(), conditions()) === null,
+    done: () => registrationOp(services, stored(), conditions(), devices()) === null,
     node: stored,
     labels: () => ({ ...ownLabels(services), ...stored()?.metadata.labels }),
     stop() {
@@ -85,14 +87,14 @@ export function createRegistration(
 }
 
 /** What brings the Node object in line; null: nothing has to change. */
-function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[]): Op | null {
+function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[], devices: DeviceInventory): Op | null {
   const labels = ownLabels(services), annotations = ownAnnotations(services);
   let conditions = stored?.status?.conditions;
   for (const condition of own) {
     const now = rfc3339(services.wallMs());
     conditions = withCondition(conditions, { ...condition, lastHeartbeatTime: now }, now);
   }
-  const status = { ...ownStatus(services, stored), ...conditions === undefined ? {} : { conditions } };
+  const status = { ...ownStatus(services, stored, devices), ...conditions === undefined ? {} : { conditions } };
   if (stored === null) {
     const { name } = services.self;
     const metadata = { name, labels, annotations };
@@ -130,10 +132,11 @@ function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
 
 function ownAnnotations({ self }: PeerServices): Readonly<Record<string, string>> {
   const apiPort = self.labels[apiPortKey] ?? self.nodeInfo[apiPortKey];
-  return { [peerIdKey]: self.id, ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }) };
+  const features = self.kubelet?.features;
+  return { [peerIdKey]: self.id, ...features && { [engineFeaturesAnnotation]: features.join(',') }, ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }) };
 }
 
-function ownStatus({ self }: PeerServices, stored: Node | null): NonNullable<Node['status']> {
+function ownStatus({ self }: PeerServices, stored: Node | null, devices: DeviceInventory): NonNullable<Node['status']> {
   const { [apiPortKey]: _port, ...info } = self.nodeInfo;
   const { ephemeralStorageBytes, reserved } = self.capacity;
   // Extended resources are patched into the capacity by whoever manages the devices.
@@ -152,8 +155,10 @@ function ownStatus({ self }: PeerServices, stored: Node | null): NonNullable<Nod
     cpu: canonicalQuantity(`${self.capacity.cpuMilli + reserved.cpuMilli}m`),
     memory: `${Math.floor((self.capacity.memoryBytes + reserved.memoryBytes) / 1024)}Ki`,
   };
+  const counts = (key: 'total' | 'healthy'): Record<string, string> =>
+    Object.fromEntries(Object.entries(devices).map(([name, count]) => [name, canonicalQuantity(String(count[key]))]));
   return {
-    capacity, allocatable,
+    capacity: { ...capacity, ...counts('total') }, allocatable: { ...allocatable, ...counts('healthy') },
     ...self.kubelet?.port === undefined ? {} : { daemonEndpoints: { kubeletEndpoint: { Port: self.kubelet.port } } },
     addresses: [{ type: 'InternalIP', address: self.hostIP }, { type: 'Hostname', address: self.name }],
     nodeInfo: { kubeletVersion: self.version, operatingSystem: 'linux', architecture: 'amd64', ...info },

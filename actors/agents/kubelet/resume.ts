@@ -14,5 +14,5 @@ export function mayResume(
   if (containers.some(({ pod }) => pod.uid === metadata.uid)) return true;
   if (!sandboxes.some(({ pod }) => pod.uid === metadata.uid)) return false;
   const hasIdentity = metadata.ownerReferences?.some(({ kind }) => kind === 'StatefulSet') ?? false;
-  return (spec.restartPolicy ?? 'Always') === 'Always' && !hasIdentity;
+  return spec.containers.every(({ restartPolicy = spec.restartPolicy ?? 'Always' }) => restartPolicy === 'Always') && !hasIdentity;
 }

@@ -10,8 +10,9 @@ import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
 import type { HandlerInput } from './handler.ts';
 import type { ProbeInput, ProbeKind } from './probe-machine.ts';
-import { mayRestart } from './restart-policy.ts';
+import { mayRestart, restartPolicyOf } from './restart-policy.ts';
 import type { CallInput } from './runtime-call.ts';
+import { isSuperseded } from './restart-all.ts';
 
 export interface ContainerInput {
   readonly deps: PodDependencies;
@@ -88,7 +89,8 @@ export function hasRun(context: ContainerContext): boolean {
 export function restarts(context: ContainerContext): boolean {
   const last = latest(context);
   if (last === null) return false;
-  return mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id);
+  return isSuperseded(context.deps.facts, last)
+    || mayRestart(context.deps.facts.pod, last, context.stopCause !== null && last.fact.id === context.id);
 }
 
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
@@ -123,7 +125,7 @@ export function stopBecause(context: ContainerContext, stopCause: StopCause): Pa
 }
 
 function mayRestartAtAll({ deps: { facts: { pod } }, name }: ContainerInput): boolean {
-  return pod.spec.restartPolicy !== 'Never' || roleOf(pod, name) === 'sidecar';
+  return restartPolicyOf(pod, name) !== 'Never';
 }
 
 export const graceLeftMs = ({ deps, stop }: ContainerContext): number =>

@@ -6,6 +6,8 @@ import type { ContainerActors } from './containers.ts';
 import { containersOf, currentSandbox, initContainersOf, newest, newestIn, roleOf } from './context.ts';
 import type { KnownContainer } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
+import { isSuperseded } from './restart-all.ts';
+import { restartPolicyOf } from './restart-policy.ts';
 
 interface Group {
   readonly deps: PodDependencies;
@@ -15,7 +17,8 @@ interface Group {
 const isSidecar = (pod: Pod, { name }: Container): boolean => roleOf(pod, name) === 'sidecar';
 
 function runInSandbox({ deps: { facts } }: Group, { name }: Container): KnownContainer | null {
-  return newestIn(facts, currentSandbox(facts)?.fact.id ?? '', name);
+  const run = newestIn(facts, currentSandbox(facts)?.fact.id ?? '', name);
+  return run === null || isSuperseded(facts, run) ? null : run;
 }
 
 /** The index of the init container to begin with: 0 in a new sandbox, later in one that a restarted peer adopts. */
@@ -66,9 +69,10 @@ export function hasFinished({ deps: { facts }, containers }: Group): boolean {
 /** A new sandbox needs its init containers again, but `restartPolicy: Never` allows each only one run. */
 export function wouldRepeatInit(group: Group): boolean {
   const { facts } = group.deps;
-  const hasRun = (container: Container): boolean =>
-    !isSidecar(facts.pod, container) && newest(facts, container.name)?.fact.state === 'exited';
-  return facts.pod.spec.restartPolicy === 'Never' && initContainersOf(facts.pod).some(hasRun) && !hasFinished(group);
+  const hasHadItsRun = ({ name }: Container): boolean =>
+    restartPolicyOf(facts.pod, name) === 'Never' && newest(facts, name)?.fact.state === 'exited' && group.containers.view(name).finished;
+  // A pod that is meant to run for ever has to outlast a reboot, whatever its init containers say.
+  return (facts.pod.spec.restartPolicy ?? 'Always') !== 'Always' && initContainersOf(facts.pod).some(hasHadItsRun) && !hasFinished(group);
 }
 
 /** The containers that haven't stopped yet, in the order of the spec. */

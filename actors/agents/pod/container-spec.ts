@@ -10,7 +10,8 @@ import { oomScoreAdj } from './oom-score.ts';
 import { securityOf } from './security.ts';
 import { words } from './words.ts';
 import { profilesOf } from './profiles.ts';
-import { runtimeResources } from './resize.ts';
+import { resourcesInPod } from './resize.ts';
+import { hasPodCgroup } from './sandbox-spec.ts';
 
 interface ConfigError { readonly error: string }
 
@@ -30,7 +31,8 @@ export function containerSpec(
   const security = { ...securityOf(pod, container), ...profiles };
   return {
     pod: identityOf(pod), sandbox, name, attempt, image, ...env.environment, workingDir: container.workingDir ?? '',
-    ...runtimeResources(container),
+    ...resourcesInPod(container, pod),
+    ...hasPodCgroup(pod, settings) ? { inPodCgroup: true } : {},
     ...settings.containerMaxPids ? { pidsLimit: settings.containerMaxPids } : {},
     ...pod.spec.runtimeClassName ? { usesSandboxHandler: true } : {},
     oomScoreAdj: oomScoreAdj(pod, container, allocatable.memoryBytes),

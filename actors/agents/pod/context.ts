@@ -51,6 +51,8 @@ export interface PodContext {
   unreviewed?: boolean;
   /** By container name: the resources that the runtime last accepted. Its reports can be older than that. */
   applied?: Map<string, { readonly id: string; readonly resources: ContainerResources }>;
+  /** The ids of the runs that the last restart of all containers ended. */
+  superseded?: ReadonlySet<string>;
   /** The object is gone from the state: nothing is written any more. */
   removed: boolean;
   /** The state has it as Succeeded or Failed: nothing is ever started. */

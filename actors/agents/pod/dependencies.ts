@@ -24,6 +24,8 @@ export interface PodDependencies {
   probed?(run: ProbeRun): void;
   /** Records a Kubernetes Event about the pod or one of its containers. */
   event(level: 'Normal' | 'Warning', reason: string, message: string, container?: string): void;
+  /** Sets `facts.superseded` to all runs so far. */
+  supersedeRuns?(): void;
   /** Both are idempotent. `facts.volumes` shows their progress. */
   mountVolumes(): void;
   unmountVolumes(): void;

@@ -10,6 +10,7 @@ import type { NodeCapacity } from '../../services.ts';
 import { containersOf } from './context.ts';
 import type { Lookup } from './context.ts';
 import { resourceValue } from '../../../cluster/objects/resource-value.ts';
+import { withPodLimits } from '../../../cluster/objects/pod-resources.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;
@@ -132,7 +133,7 @@ function valueOf(variable: EnvVar, container: Container, place: EnvPlace): Value
     const wanted = from.resourceFieldRef.containerName || container.name;
     const source = containersOf(place.pod).find(({ name }) => name === wanted);
     if (source === undefined) return { error: `container ${wanted} not found` };
-    return { value: resourceValue(from.resourceFieldRef, source, place.allocatable) };
+    return { value: resourceValue(from.resourceFieldRef, withPodLimits(source, place.pod.spec), place.allocatable) };
   }
   if (from !== undefined && Object.keys(from).length > 0) {
     const source = Object.keys(from).sort()[0];

@@ -4,6 +4,7 @@
 //     active:       resetting → mounting → creatingSandbox → initializing → running
 //                       ↑                                         │            │
 //                       └────────────── the sandbox died ─────────┴────────────┘
+//                   (a restart rule can also lead back to initializing, through restartingAll)
 //          │ finished, deleted, evicted or past its deadline
 //     terminating:  containers → sidecars → discarding
 //          │
@@ -22,6 +23,7 @@ import { currentSandbox, ephemeralContainersOf, initContainersOf, isDeleted } fr
 import type { Verdict } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
+import { handledRestartAllMs, restartAllAtMs } from './restart-all.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
 import { sandboxProblem, sandboxSpec } from './sandbox-spec.ts';
@@ -33,7 +35,7 @@ export type PodMachineEvent =
   | { readonly type: 'evicted'; readonly verdict: Verdict; readonly graceMs: number }
   | { readonly type: 'node.shutdown'; readonly graceMs: number }
   | { readonly type: 'pod.updated' | 'pod.deleted' | 'sandbox.died' | 'deadline.exceeded' }
-  | { readonly type: 'facts.changed' | 'runtime.up' }
+  | { readonly type: 'facts.changed' | 'runtime.up' | 'rules.check' }
   | CallEvent;
 
 interface Input {
@@ -52,6 +54,8 @@ interface Context extends Input {
   /** Consecutive failures to create the sandbox, and the last one's message. */
   readonly sandboxFailures: number;
   readonly sandboxError: string | null;
+  /** The `restartAllAtMs` that has been acted on. */
+  readonly restartedAllMs: number;
 }
 
 /** Runs idempotent actions on entering a state, and again whenever the facts change. */
@@ -75,6 +79,7 @@ export const podMachine = setup({
     initContainerDone: ({ context }) => order.initIsDone(context, context.initIndex),
     isInitialized: ({ context }) => context.initIndex >= initContainersOf(context.deps.facts.pod).length,
     onlySidecarsLeft: ({ context }) => order.onlySidecarsLeft(context),
+    mustRestartAll: ({ context }) => restartAllAtMs(context.deps.facts) > context.restartedAllMs,
     allStopped: ({ context }) => order.unstopped(context).length === 0,
     nothingCanStart: ({ context: { deps: { facts } } }) => !facts.creatingSandbox && unstarted(facts).length === 0,
     nothingLeft: ({ context }) => everything(context.deps.facts).length === 0,
@@ -134,6 +139,10 @@ export const podMachine = setup({
     stopLastSidecar: ({ context }) => order.stopLastSidecar(context, context.killAtMs),
     stopForNewSandbox: ({ context }) =>
       order.stopAll(context, { killAtMs: graceEndMs(context), waitsForTurn: false, message: words.sandboxChanged }),
+    killForRestart: ({ context }) =>
+      order.stopAll(context, { killAtMs: context.deps.time().nowMs, waitsForTurn: false, message: words.restartingAll }),
+    noteRestartAll: assign({ restartedAllMs: ({ context }) => restartAllAtMs(context.deps.facts) }),
+    supersedeRuns: ({ context }) => context.deps.supersedeRuns?.(),
 
     removeGarbage: ({ context }) => context.cleaner.run(garbage(context.deps.facts)),
     removeUnstarted: ({ context }) => context.cleaner.run(unstarted(context.deps.facts)),
@@ -144,6 +153,7 @@ export const podMachine = setup({
   id: 'pod',
   context: ({ input }) => ({
     ...input, initIndex: 0, verdict: null, killAtMs: Infinity, sandboxFailures: 0, sandboxError: null,
+    restartedAllMs: handledRestartAllMs(input.deps.facts),
   }),
   initial: 'pending',
   states: {
@@ -185,7 +195,7 @@ export const podMachine = setup({
           invoke: {
             src: 'runtimeCall',
             input: ({ context: { deps } }) =>
-              ({ deps, call: { call: 'create-sandbox', sandbox: sandboxSpec(deps.facts, deps.lookup) } }),
+              ({ deps, call: { call: 'create-sandbox', sandbox: sandboxSpec(deps.facts, deps.lookup, deps.settings) } }),
           },
           on: {
             'call.done': [{ guard: 'hasSandbox', target: 'sandboxed' }, { target: 'resetting' }],
@@ -201,6 +211,7 @@ export const podMachine = setup({
           entry: ['clearSandboxFailure', 'findInitContainer', 'startEphemeralContainers'],
           on: {
             'sandbox.died': 'resetting',
+            'rules.check': { guard: 'mustRestartAll', target: '.restartingAll' },
             'pod.updated': { actions: ['startDeadlineTimer', 'startEphemeralContainers'] },
           },
           initial: 'initializing',
@@ -209,11 +220,19 @@ export const podMachine = setup({
               entry: 'startInitContainer',
               on: { 'facts.changed': { actions: 'removeGarbage' } },
               always: [
+                { guard: 'mustRestartAll', target: 'restartingAll' },
                 { guard: 'isInitialized', target: 'running' },
                 { guard: 'initContainerDone', target: 'initializing', reenter: true, actions: 'nextInitContainer' },
               ],
             },
-            running: repeating(['removeGarbage', 'startAppContainers']),
+            running: {
+              ...repeating(['removeGarbage', 'startAppContainers']),
+              always: { guard: 'mustRestartAll', target: 'restartingAll' },
+            },
+            restartingAll: {
+              entry: 'killForRestart',
+              always: { guard: 'allStopped', target: 'initializing', actions: ['supersedeRuns', 'noteRestartAll', 'resetInit'] },
+            },
           },
         },
         // Stops the containers without failing the pod. The peer starts them again after the reboot.

@@ -12,6 +12,7 @@ import type { Container, Pod, ResourceList, ResourceRequirements } from '../../.
 import type { ContainerResources } from '../../../cluster/ports.ts';
 import { containerNamed, containersOf, newest, sidecarsOf } from './context.ts';
 import type { PodContext } from './context.ts';
+import { withPodLimits } from '../../../cluster/objects/pod-resources.ts';
 
 /** A running container whose actual resources aren't the allocated ones. */
 export interface Difference {
@@ -22,10 +23,24 @@ export interface Difference {
   readonly needsRestart: boolean;
 }
 
-export const runtimeResources = ({ resources }: Container): ContainerResources => ({
+export const runtimeResources = ({ resources }: Pick<Container, 'resources'>): ContainerResources => ({
   cpuRequestMilli: cpuMilli(resources?.requests), cpuLimitMilli: cpuMilli(resources?.limits),
   memoryLimitBytes: memoryBytes(resources?.limits),
 });
+
+/** With the pod's limits where the container has none, and with an equal part of the CPU that only the pod requests. */
+export function resourcesInPod(container: Container, pod: Pod): ContainerResources {
+  const own = runtimeResources(withPodLimits(container, pod.spec));
+  return { ...own, cpuRequestMilli: own.cpuRequestMilli + unclaimedShare(pod, cpuMilli) };
+}
+
+/** Each long-running container's part of what the pod requests beyond its containers. */
+export function unclaimedShare(pod: Pod, amountOf: (list: ResourceList | undefined) => number): number {
+  if (pod.spec.resources === undefined) return 0;
+  const containers = [...sidecarsOf(pod), ...pod.spec.containers];
+  const claimed = containers.reduce((sum, { resources }) => sum + amountOf(resources?.requests), 0);
+  return Math.floor(Math.max(0, amountOf(pod.spec.resources.requests) - claimed) / containers.length);
+}
 
 /** The pod as an earlier run of the peer had allocated it. */
 export function restoredAllocation(pod: Pod): Pod {
@@ -68,7 +83,7 @@ function differenceOf(facts: PodContext, container: Container): Difference | nul
   const applied = facts.applied?.get(name);
   const actual = applied?.id === fact.id ? applied.resources : fact.resources;
   if (actual === undefined) return null;
-  const allocated = runtimeResources(container), unenforced: readonly string[] = fact.unenforced ?? [];
+  const allocated = resourcesInPod(container, facts.pod), unenforced: readonly string[] = fact.unenforced ?? [];
   const changed = changedResources(actual, allocated).filter((resource) => !unenforced.includes(resource));
   const needsRestart = resizePolicy.some(({ resourceName, restartPolicy }) =>
     restartPolicy === 'RestartContainer' && changed.includes(resourceName));

@@ -1,7 +1,8 @@
 // Decides whether an exited container runs again.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { roleOf } from './context.ts';
+import type { ContainerFact } from '../../../cluster/ports.ts';
+import { containersOf, roleOf } from './context.ts';
 import type { KnownContainer } from './context.ts';
 
 /** `killed`: the kubelet stopped it, for example after a failed liveness probe. */
@@ -9,10 +10,19 @@ export function mayRestart(pod: Pod, { fact, cause }: KnownContainer, killed = f
   const failed = fact.exitCode !== 0 || cause !== null || killed;
   const role = roleOf(pod, fact.name);
   if (role === 'ephemeral') return false;
-  if (role === 'sidecar') return true;
-  switch (pod.spec.restartPolicy ?? 'Always') {
+  if (role === 'sidecar' || ruleAction(pod, fact) !== undefined) return true;
+  switch (restartPolicyOf(pod, fact.name)) {
     case 'Always': return role === 'app' || failed;
     case 'OnFailure': return failed;
     default: return false;
   }
+}
+
+export const restartPolicyOf = (pod: Pod, container: string): string =>
+  containersOf(pod).find(({ name }) => name === container)?.restartPolicy ?? pod.spec.restartPolicy ?? 'Always';
+
+/** The action of the first restart rule that matches an exit. */
+export function ruleAction(pod: Pod, { name, exitCode }: ContainerFact): string | undefined {
+  return containersOf(pod).find((container) => container.name === name)?.restartPolicyRules
+    ?.find(({ exitCodes }) => (exitCodes?.values ?? []).includes(exitCode) === (exitCodes?.operator === 'In'))?.action;
 }

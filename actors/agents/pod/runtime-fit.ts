@@ -1,11 +1,12 @@
 // Which pods a node's container runtime can and may run. The scheduler and the kubelet both ask.
 
 import { sysctlNamespace } from '../../../cluster/objects/sysctls.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Verdict } from './context.ts';
 import { securityOf } from './security.ts';
 import { needsProfile } from './profiles.ts';
-import { capabilitiesOf } from '../../../cluster/ports/engine-capabilities.ts';
+import { capabilitiesOf, engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
+import type { EngineFeature } from '../../../cluster/ports/engine-capabilities.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
@@ -38,6 +39,7 @@ export function runtimeMismatch(
   }
   if (!capabilities.runtimeHandlers && pod.spec.runtimeClassName) return 'has no handlers for a RuntimeClass';
   if (capabilities.isolation) return null;
+  if (containers.some(({ volumeDevices }) => volumeDevices?.length)) return "can't attach raw block volumes";
   const isConfined = containers.some((container) =>
     needsProfile(pod, container) || Object.keys(securityOf(pod, container)).length > 0);
   return isConfined || pod.spec.securityContext?.sysctls?.length ? "can't apply a security context" : null;
@@ -57,4 +59,35 @@ export function runtimeRejection(runtime: string | undefined, pod: Pod, namespac
     ?.find(({ name }) => !isolation || sysctlNamespace(name) === null);
   if (sysctl === undefined) return null;
   return { reason: 'SysctlForbidden', message: `forbidden sysctl: "${sysctl.name}" would affect the whole node` };
+}
+
+const featureWords = {
+  PodLevelResources: "can't limit a pod's containers together (needs Docker or containerd, and a peer that runs as root)",
+  RecursiveReadOnlyMounts: "can't make mounts recursively read-only (needs Docker 25 or containerd 2, and Linux 5.12)",
+  UserNamespaces: "can't give a pod a user namespace (needs containerd 2 and Linux 6.3)",
+} as const satisfies Partial<Record<EngineFeature, string>>;
+
+export function neededFeatures({ spec }: Pick<Pod, 'spec'>): (keyof typeof featureWords)[] {
+  const containers = [...spec.initContainers ?? [], ...spec.containers], needed: (keyof typeof featureWords)[] = [];
+  // A single container gets the pod's limits as its own.
+  if (containers.length > 1 && Object.keys(spec.resources?.limits ?? {}).length > 0) needed.push('PodLevelResources');
+  if (containers.some(({ volumeMounts }) => volumeMounts?.some((mount) => mount.recursiveReadOnly === 'Enabled'))) {
+    needed.push('RecursiveReadOnlyMounts');
+  }
+  if (spec.hostUsers === false) needed.push('UserNamespaces');
+  return needed;
+}
+
+/** Undefined for a node that doesn't say, which is offered every pod. */
+export const featuresOfNode = ({ metadata }: Node): readonly string[] | undefined => metadata.annotations?.[engineFeaturesAnnotation]?.split(',');
+
+/** Like `runtimeMismatch`, for what a node has found out about its engine. */
+export function featureMismatch(features: readonly string[] | undefined, pod: Pick<Pod, 'spec'>): string | null {
+  const missing = features && neededFeatures(pod).find((feature) => !features.includes(feature));
+  return missing === undefined ? null : featureWords[missing];
+}
+
+export function featureRejection(features: readonly string[] | undefined, pod: Pod): Verdict | null {
+  const mismatch = featureMismatch(features, pod);
+  return mismatch === null ? null : { reason: 'PodFeatureUnsupported', message: `This node's container runtime ${mismatch}.` };
 }

@@ -1,13 +1,19 @@
 // Describes a pod's next sandbox to the container runtime.
 
 import { dottedSysctl } from '../../../cluster/objects/sysctls.ts';
-import type { SandboxSpec } from '../../../cluster/ports.ts';
+import type { ContainerResources, SandboxSpec } from '../../../cluster/ports.ts';
 import { podHostname, podHostnameError } from '../dns/pod-files.ts';
 import { identityOf, sidecarsOf } from './context.ts';
 import type { Lookup, PodContext } from './context.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { hasPodResources } from '../../../cluster/objects/pod-resources.ts';
+import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
+import { requestOf } from '../../../cluster/objects/requests.ts';
+import { hasFeature } from '../../core/kubelet-settings.ts';
+import type { KubeletSettings } from '../../core/kubelet-settings.ts';
+import { runtimeResources } from './resize.ts';
 
-export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Lookup): SandboxSpec {
+export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Lookup, settings?: KubeletSettings): SandboxSpec {
   const { spec } = pod, runtimeHandler = handlerOf(pod, lookup);
   const sysctls = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]);
   const ports = [...sidecarsOf(pod), ...spec.containers].flatMap((container) => container.ports ?? []);
@@ -18,7 +24,20 @@ export function sandboxSpec({ pod, sandboxAttempts }: PodContext, lookup?: Looku
     ...runtimeHandler === undefined ? {} : { runtimeHandler },
     ...spec.hostPID === true ? { hostPID: true } : {}, ...spec.hostIPC === true ? { hostIPC: true } : {},
     ...spec.hostPID === true || spec.shareProcessNamespace === true ? {} : { hidden: true },
+    ...hasPodCgroup(pod, settings) ? { resources: podResources(pod) } : {},
+    ...spec.hostUsers === false ? { userNamespace: true } : {},
     ...sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) },
+  };
+}
+
+export const hasPodCgroup = ({ spec }: Pod, settings: KubeletSettings | undefined): boolean =>
+  hasPodResources(spec) && hasFeature(settings, 'PodLevelResources');
+
+/** A RuntimeClass's overhead comes on top. */
+function podResources(pod: Pod): ContainerResources {
+  const { cpuLimitMilli: cpu, memoryLimitBytes: memory } = runtimeResources(pod.spec), { overhead } = pod.spec;
+  return {
+    cpuRequestMilli: requestOf(pod).cpuMilli, cpuLimitMilli: cpu && cpu + cpuMilli(overhead), memoryLimitBytes: memory && memory + memoryBytes(overhead),
   };
 }
 

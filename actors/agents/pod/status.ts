@@ -14,6 +14,7 @@ import {
 import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './context.ts';
 import { mayRestart } from './restart-policy.ts';
 import { actualResources, differences } from './resize.ts';
+import { asksToRecurse } from './volumes/container-mounts.ts';
 
 /** The facts about a pod, and the states of its machines. */
 export interface PodView {
@@ -22,6 +23,9 @@ export interface PodView {
   readonly sandboxError: string | null;
   readonly resizeError?: string | null;
   readonly initializing: boolean;
+  readonly restartingAll?: boolean;
+  /** The node can make mounts recursively read-only. */
+  readonly recursesReadOnly?: boolean;
   readonly initialized: boolean;
   /** No container runs or will run. */
   readonly stopped: boolean;
@@ -84,7 +88,19 @@ function containerStatus(view: PodView, container: Container, pod: Pod, place: S
     ready: role === 'init' ? state.terminated?.exitCode === 0 : ready && role !== 'ephemeral',
     ...role === 'ephemeral' ? {} : { started, resources: actualResources(facts, container) },
     ...allocatedResources === undefined ? {} : { allocatedResources },
+    ...mountStatuses(container, view.recursesReadOnly === true),
     restartCount: last?.fact.attempt ?? Math.max(0, attempts - 1), state, lastState,
+  };
+}
+
+/** Only for a container that asks for a recursive mount, whose owner needs to know whether it got one. */
+function mountStatuses({ volumeMounts: mounts = [] }: Container, recurses: boolean): Pick<ContainerStatus, 'volumeMounts'> {
+  if (!mounts.some(asksToRecurse)) return {};
+  return {
+    volumeMounts: mounts.map((mount) => ({
+      name: mount.name, mountPath: mount.mountPath,
+      ...mount.readOnly && { readOnly: true, recursiveReadOnly: recurses && asksToRecurse(mount) ? 'Enabled' : 'Disabled' },
+    })),
   };
 }
 
@@ -176,6 +192,8 @@ function conditionsOf(
   if (verdict?.disruption === true) {
     set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
   }
+  if (view.restartingAll) set({ type: 'AllContainersRestarting', status: 'True', reason: 'RestartAllContainersStarted' });
+  else if (conditionOf(conditions, 'AllContainersRestarting') !== null) set({ type: 'AllContainersRestarting', status: 'False' });
   if (conditionOf(conditions, 'PodScheduled') === null) set({ type: 'PodScheduled', status: 'True' });
   for (const [type, cause] of Object.entries(resizeConditions(view))) {
     if (cause !== null) set({ type, status: 'True', ...cause });

@@ -26,6 +26,7 @@ export const words = {
     `Back-off restarting failed container ${name} in pod ${podText(pod)}`,
   crashWaiting: (delayMs: number, name: string, pod: Pod) =>
     `back-off ${goDuration(delayMs)} restarting failed container=${name} pod=${podText(pod)}`,
+  restartingAll: 'A container exited with a code that restarts all containers',
   sandboxLost: 'The pod\'s sandbox was lost, for example in a reboot, and restartPolicy: Never keeps its init containers '
     + 'from running again in a new one',
   sandboxChanged: 'Pod sandbox changed, it will be killed and re-created.',

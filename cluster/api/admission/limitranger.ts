@@ -113,8 +113,8 @@ function podErrors(pod: Pod, limits: readonly Limit[]): readonly string[] {
     } else if (limit.type === 'Pod') {
       const asked = containers.map(askedBy), before = initContainers.map(askedBy);
       errors.push(...breaches(limit, {
-        requests: most(sum(asked.map(({ requests }) => requests)), before.map(({ requests }) => requests)),
-        limits: most(sum(asked.map((each) => each.limits)), before.map((each) => each.limits)),
+        requests: { ...most(sum(asked.map(({ requests }) => requests)), before.map(({ requests }) => requests)), ...pod.spec.resources?.requests },
+        limits: { ...most(sum(asked.map((each) => each.limits)), before.map((each) => each.limits)), ...pod.spec.resources?.limits },
       }));
     }
   }

@@ -66,6 +66,17 @@ export const sinceLevel2: NewerFields = {
   specs: { 'batch/cronjobs': { timeZone: (zone) => zoneMs(String(zone)) === null } },
 };
 
+export const sinceLevel3: NewerFields = {
+  container: {
+    ...always('restartPolicyRules', 'volumeDevices'),
+    restartPolicy: (value) => value !== 'Always',
+    volumeMounts: someItem((item) => textAt(item, 'recursiveReadOnly') === 'Enabled'),
+  },
+  podSpec: { ...always('resources'), containers: someItem((item) => textAt(item, 'restartPolicy') === 'Always'), hostUsers: (value) => value === false },
+  podAnnotations: [],
+  specs: {},
+};
+
 const templatePaths: ReadonlyMap<string, string> = new Map([
   ['batch/cronjobs', 'spec.jobTemplate.spec.template'],
   ...['apps/daemonsets', 'apps/deployments', 'apps/replicasets', 'apps/statefulsets', 'batch/jobs',
@@ -89,6 +100,9 @@ export function fieldsUsed(fields: NewerFields, resource: string, object: KubeOb
 
 function matching(rules: Rules, object: unknown): string[] {
   return Object.entries(rules)
-    .filter(([path, hasEffect]) => !isEmpty(at(object, path)) && hasEffect(at(object, path)))
+    .filter(([path, hasEffect]) => isSet(path, at(object, path)) && hasEffect(at(object, path)))
     .map(([path]) => path);
 }
+
+/** `hostUsers` is true by default. */
+const isSet = (path: string, value: unknown): boolean => path === 'hostUsers' || !isEmpty(value);

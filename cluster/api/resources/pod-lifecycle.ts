@@ -3,6 +3,7 @@
 import type { ContainerLifecycle, Handler, Probe } from '../../objects/lifecycle-types.ts';
 import type { Container, PodSpec } from '../../objects/types.ts';
 import { labelKeyErrors, portNameErrors, portNumberErrors } from './names.ts';
+import { validateRestartRules } from './restart-rules.ts';
 import { forbidden, invalid, invalidEach, nonNegative, oneOf, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
@@ -52,10 +53,7 @@ export function validateLifecycle(errors: Errors, spec: Loose<PodSpec>, path: st
     for (const [i, container] of (spec[list] ?? []).entries()) {
       const at = `${path}.${list}[${i}]`;
       const isSidecar = list === 'initContainers' && container.restartPolicy === 'Always';
-      if (container.restartPolicy !== undefined && !isSidecar) {
-        forbidden(errors, `${at}.restartPolicy`,
-          'only "Always" on an init container is supported by Shoal; use the pod\'s restartPolicy');
-      }
+      validateRestartRules(errors, container, at);
       if (list === 'containers' || isSidecar) validateHandlers(errors, container, at, graceSeconds);
       else forbidHandlers(errors, container, at);
     }

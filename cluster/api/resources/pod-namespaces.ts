@@ -2,7 +2,7 @@
 
 import { sysctlNamespace } from '../../objects/sysctls.ts';
 import type { PodSpec } from '../../objects/types.ts';
-import { duplicate, invalid, required } from './validate.ts';
+import { duplicate, forbidden, invalid, required } from './validate.ts';
 import type { Errors, Loose } from './validate.ts';
 
 const segment = '[a-z0-9]([-_a-z0-9]*[a-z0-9])?';
@@ -14,6 +14,7 @@ export function validateNamespaces(errors: Errors, spec: Loose<PodSpec>, path: s
   if (spec.hostPID === true && spec.shareProcessNamespace === true) {
     invalid(errors, `${path}.shareProcessNamespace`, true, 'ShareProcessNamespace and HostPID cannot both be enabled');
   }
+  if (spec.hostUsers === false) validateOwnUsers(errors, spec, path);
   const seen = new Set<string>();
   for (const [i, { name = '' }] of (spec.securityContext?.sysctls ?? []).entries()) {
     const at = `${path}.securityContext.sysctls[${i}].name`;
@@ -25,6 +26,16 @@ export function validateNamespaces(errors: Errors, spec: Loose<PodSpec>, path: s
     const namespace = sysctlNamespace(name);
     if (namespace !== null && spec[hostFields[namespace]] === true) {
       invalid(errors, at, name, `may not be specified when '${hostFields[namespace]}' is true`);
+    }
+  }
+}
+
+function validateOwnUsers(errors: Errors, spec: Loose<PodSpec>, path: string): void {
+  const message = 'when `hostUsers` is false';
+  for (const field of ['hostNetwork', 'hostPID', 'hostIPC'] as const) if (spec[field] === true) forbidden(errors, `${path}.${field}`, message);
+  for (const list of ['containers', 'initContainers'] as const) {
+    for (const [i, { volumeDevices = [] }] of (spec[list] ?? []).entries()) {
+      if (volumeDevices.length > 0) forbidden(errors, `${path}.${list}[${i}].volumeDevices`, message);
     }
   }
 }

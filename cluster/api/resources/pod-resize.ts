@@ -1,5 +1,6 @@
 // The `resize` subresource of pods, and the `resizePolicy` of containers. The messages are Kubernetes'.
 
+import { hasPodResources } from '../../objects/pod-resources.ts';
 import { qosClass } from '../../objects/qos.ts';
 import type { Container, Pod, PodSpec } from '../../objects/types.ts';
 import { validateResources } from './containervalidate.ts';
@@ -36,6 +37,7 @@ export function validateResize(errors: Errors, spec: Spec, { spec: old = {}, sta
   if (changed !== undefined) {
     return forbidden(errors, `spec.${changed}`, 'containers may not be added, removed, renamed or reordered on resize');
   }
+  if (hasPodResources(old)) return forbidden(errors, 'spec', 'pods with pod-level resources cannot be resized');
   if (status?.containerStatuses?.some(({ state, resources }) => state?.running && resources === undefined)) {
     forbidden(errors, 'spec', 'Pod running on node without support for resize');
   }

@@ -12,6 +12,7 @@ import { canonicalList } from './resource-list.ts';
 import type { Loose } from './validate.ts';
 import { defaultPullPolicy } from '../../objects/image-reference.ts';
 import { defaultLifecycle } from './pod-lifecycle.ts';
+import { canonicalPodResources, withPodRequests } from './pod-resources.ts';
 
 export { canonicalList };
 export { qosClass } from '../../objects/qos.ts';
@@ -32,6 +33,7 @@ export function defaultPodSpec(spec: LooseSpec): LooseSpec {
   return {
     ...spec,
     ...names,
+    ...canonicalPodResources(spec),
     ...(spec.containers === undefined ? {} : { containers: spec.containers.map(defaultContainer) }),
     ...(initContainers === undefined ? {} : { initContainers }),
     ...(ephemeralContainers === undefined ? {} : { ephemeralContainers }),
@@ -81,12 +83,12 @@ export function defaultPodOnly(spec: LooseSpec): LooseSpec {
     const requested = withRequests(container);
     return spec.hostNetwork === true ? withHostPorts(requested) : requested;
   };
-  return {
+  return withPodRequests({
     ...spec,
     ...(spec.containers === undefined ? {} : { containers: spec.containers.map(complete) }),
     ...(spec.initContainers === undefined ? {} : { initContainers: spec.initContainers.map(complete) }),
     enableServiceLinks: spec.enableServiceLinks ?? true,
-  };
+  });
 }
 
 /**

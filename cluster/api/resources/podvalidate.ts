@@ -18,6 +18,7 @@ import type { Errors, Loose } from './validate.ts';
 import { validateLifecycle } from './pod-lifecycle.ts';
 import { validateNamespaces } from './pod-namespaces.ts';
 import { validateResizePolicies } from './pod-resize.ts';
+import { validatePodResources } from './pod-resources.ts';
 
 /** Of a pod, or of what makes some. */
 export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: string): void {
@@ -26,6 +27,7 @@ export function validatePodSpec(errors: Errors, spec: Loose<PodSpec>, path: stri
   validateLifecycle(errors, spec, path);
   validateNamespaces(errors, spec, path);
   validateResizePolicies(errors, spec, path);
+  validatePodResources(errors, spec, path);
   if (spec.overhead) validateResources(errors, { resources: { limits: spec.overhead } }, `${path}.overhead`);
   oneOf(errors, `${path}.restartPolicy`, spec.restartPolicy, ['Always', 'OnFailure', 'Never']);
   const dnsPolicies = ['ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'];

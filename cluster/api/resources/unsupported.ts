@@ -25,8 +25,6 @@ const only = (path: string, ...harmful: readonly unknown[]): Refused => ({ path,
 
 export const refusedInContainer: readonly Refused[] = [
   no('lifecycle.stopSignal'),
-  only('volumeMounts[].recursiveReadOnly', 'Enabled'),
-  no('restartPolicyRules'),
   no('resources.claims'),
   only('ports[].protocol', 'SCTP'),
   no('env[].valueFrom.fileKeyRef'),
@@ -35,10 +33,8 @@ export const refusedInContainer: readonly Refused[] = [
 ];
 
 export const refusedInPodSpec: readonly Refused[] = [
-  no('hostUsers', true),
   no('os.name', 'linux'),
   no('resourceClaims'),
-  no('resources'),
   no('schedulingGroup'),
   no('securityContext.seLinuxChangePolicy'),
   no('securityContext.supplementalGroupsPolicy', 'Merge'),

@@ -66,7 +66,8 @@ const isExtended = (name: string): boolean => !isNative(name) && !name.startsWit
 
 type Kind = 'requests' | 'limits';
 
-function totals({ spec }: Pod, kind: Kind): Map<string, Quantity> {
+/** The most that a pod's containers ask for at one time. */
+export function containerTotals(spec: unknown, kind: Kind): Map<string, Quantity> {
   const sum = new Map<string, Quantity>(), beside = new Map<string, Quantity>();
   const peak = new Map<string, Quantity>();
   for (const container of listAt(spec, 'containers')) {
@@ -83,6 +84,11 @@ function totals({ spec }: Pod, kind: Kind): Map<string, Quantity> {
     for (const [name, amount] of then) raiseTo(peak, name, amount);
   }
   for (const [name, amount] of peak) raiseTo(sum, name, amount);
+  return sum;
+}
+
+function totals({ spec }: Pod, kind: Kind): Map<string, Quantity> {
+  const sum = containerTotals(spec, kind);
   if (saysAsAWhole(spec)) {
     for (const [name, amount] of askedBy(spec, kind)) if (isPodLevel(name)) sum.set(name, amount);
   }

@@ -8,13 +8,15 @@ import { cgroupRoot as root, hostCgroups } from '../shared/host-cgroups.ts';
 
 export const cgroupParents = { cgroupfs: '/shoal', systemd: '/shoal.slice' } as const;
 
+export const isSlice = (parent: string): boolean => parent.endsWith('.slice');
+
 export const isCgroupV2 = (): boolean => hostCgroups().isV2;
 
 /** On cgroup v1 without swap accounting, runc fails if it is given a swap limit. */
 export const canLimitSwap = (): boolean => isCgroupV2() || existsSync(join(root, 'memory/memory.memsw.limit_in_bytes'));
 
 function cgroupDir(controller: string, parent: string, id: string): string {
-  return join(root, isCgroupV2() ? '' : controller, parent, parent === cgroupParents.systemd ? `cri-containerd-${id}.scope` : id);
+  return join(root, isCgroupV2() ? '' : controller, parent, isSlice(parent) ? `cri-containerd-${id}.scope` : id);
 }
 
 /** For cgroup v1. If the container hasn't started yet, runc takes over the directory. */

@@ -10,6 +10,9 @@ import type { CriClient } from './client.ts';
 import { cniProblems } from './cni.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { sandboxReady } from './messages.ts';
+import type { EngineFeature } from '../../../cluster/ports/engine-capabilities.ts';
+import { featureList, isAtLeast } from '../shared/engine-features.ts';
+import { canCreatePodCgroups } from '../shared/pod-cgroup.ts';
 
 export interface ContainerdCheck {
   /** Null if containerd doesn't answer. */
@@ -54,4 +57,18 @@ async function setupProblems(cri: CriClient): Promise<string[]> {
       + 'remove those pods, or give Shoal its own containerd with --container-runtime-endpoint');
   }
   return problems;
+}
+
+/** While containerd is down, the version that it had last decides. */
+export async function containerdFeatures(socket: string | undefined, version: string): Promise<EngineFeature[]> {
+  const cri = connectCri(socket), isRecent = isAtLeast(version, 2);
+  const status = await cri.call('Status', { verbose: true }, containerdLimits.versionTimeoutMs).catch(() => null).finally(() => cri.close());
+  const { enableCDI = false } = JSON.parse(status?.info['config'] ?? '{}') as { enableCDI?: boolean };
+  const handler = status?.handlers.find(({ name }) => name === '')?.features;
+  return featureList({
+    CDI: status === null ? isRecent : enableCDI,
+    PodLevelResources: canCreatePodCgroups(),
+    RecursiveReadOnlyMounts: status === null ? isRecent : handler?.recursiveReadOnly === true,
+    UserNamespaces: status === null ? isRecent : handler?.userNamespaces === true,
+  });
 }

@@ -6,7 +6,7 @@ import { verifyNonRoot } from '../shared/non-root.ts';
 import { allowedScore } from '../../host/oom-score.ts';
 import { canLimitSwap } from './cgroups.ts';
 import { namespaceMode, profileType, propagationMode } from './messages.ts';
-import type { ContainerConfig, Image, Resources, Security } from './messages.ts';
+import type { ContainerConfig, Image, Resources, Security, UserNamespace } from './messages.ts';
 import { hostCgroups } from '../shared/host-cgroups.ts';
 import type { HostCgroups } from '../shared/host-cgroups.ts';
 
@@ -17,18 +17,23 @@ const maskedPaths = [
 ];
 const readOnlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'];
 
-export function containerConfig(spec: ContainerSpec, image: Image, cgroups: HostCgroups = hostCgroups()): ContainerConfig {
+export function containerConfig(
+  spec: ContainerSpec, image: Image, cgroups: HostCgroups = hostCgroups(), users?: UserNamespace,
+): ContainerConfig {
   const { name, attempt, command, args, workingDir, env, stdin, stdinOnce, tty, devices, mounts = [] } = spec;
   return {
     metadata: { name, attempt }, image: { name: image.id }, command, args, workingDir, env, stdin, stdinOnce, tty, devices,
-    mounts: mounts.map((mount) => ({ ...mount, propagation: propagationMode[mount.propagation ?? 'None'] })),
+    annotations: spec.annotations, cdiDevices: spec.cdiDevices?.map((device) => ({ name: device })),
+    // With ID-mapped mounts, files keep their owners on the host, whichever range the pod has.
+    mounts: mounts.map((mount) =>
+      ({ ...mount, propagation: propagationMode[mount.propagation ?? 'None'], ...users && { uids: users.uids, gids: users.gids } })),
     linux: {
       resources: {
         ...resourcesOf(spec, cgroups),
         oomScoreAdj: allowedScore(spec.oomScoreAdj),
         cgroupFiles: cgroupFilesOf(spec, cgroups),
       },
-      security: { ...securityOf(spec), ...userOf(spec, image), namespaces: namespacesOf(spec) },
+      security: { ...securityOf(spec), ...userOf(spec, image), namespaces: { ...namespacesOf(spec), ...users && { users } } },
     },
   };
 }

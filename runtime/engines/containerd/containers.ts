@@ -8,7 +8,7 @@ import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../
 import { podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
 import { createMessageFile, firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
-import { cgroupParents, limitPids } from './cgroups.ts';
+import { isSlice, limitPids } from './cgroups.ts';
 import { CriError, hasCode, nullIfGone } from './client.ts';
 import type { CriClient } from './client.ts';
 import { containerConfig, resourcesOf } from './container-config.ts';
@@ -23,6 +23,7 @@ import type { LocalImage } from '../images/pod-images.ts';
 import { hostCgroups } from '../shared/host-cgroups.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import type { PodLogs } from '../shared/pod-logs.ts';
+import { userNamespaceOf } from './user-namespaces.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */
@@ -81,10 +82,12 @@ export class Containers {
       [label.imageId]: image.id, [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
       [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
     };
+    const users = userNamespaceOf(sandbox.labels), config = containerConfig(await withMessageFile(spec, dir), image, hostCgroups(), users);
+    const security = { privileged: spec.security?.privileged, ...users && { namespaces: { users } } };
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
-      config: { ...containerConfig(await withMessageFile(spec, dir), image), labels, logPath: relative(logDirectory, log) },
-      sandboxConfig: { ...this.#sandboxes.configOf(sandbox.labels, { security: { privileged: spec.security?.privileged } }), logDirectory },
+      config: { ...config, labels, logPath: relative(logDirectory, log) },
+      sandboxConfig: { ...this.#sandboxes.configOf(sandbox.labels, { security }), logDirectory },
     });
     return id;
   }
@@ -95,10 +98,10 @@ export class Containers {
     const { [label.cgroupParent]: parent = '', [label.pidsLimit]: pidsLimit } = container.labels;
     const { isV2, missing } = hostCgroups();
     const limitsPids = pidsLimit !== undefined && !isV2 && !missing.includes('pids');
-    if (limitsPids && parent === cgroupParents.cgroupfs) limitPids(parent, id, pidsLimit);
+    if (limitsPids && !isSlice(parent)) limitPids(parent, id, pidsLimit);
     await this.#cri.call('StartContainer', { id });
     // systemd writes its own limit when it creates the scope.
-    if (limitsPids && parent === cgroupParents.systemd) limitPids(parent, id, pidsLimit);
+    if (limitsPids && isSlice(parent)) limitPids(parent, id, pidsLimit);
     return this.#published(await this.get(id));
   }
 

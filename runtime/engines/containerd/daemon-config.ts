@@ -1,8 +1,9 @@
 // The parts of containerd's configuration that Shoal adapts to, as CRI reports them.
 
+import type { CgroupDriver } from '../shared/pod-cgroup.ts';
 import type { CriClient } from './client.ts';
 
-export type CgroupDriver = 'systemd' | 'cgroupfs';
+export type { CgroupDriver };
 
 export interface DaemonConfig {
   /** Where CRI keeps its containers' files, such as an image's VOLUMEs. */

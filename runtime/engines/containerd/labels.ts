@@ -10,6 +10,8 @@ export const label = {
   dir: 'dev.shoal.dir',
   hostname: 'dev.shoal.hostname',
   cgroupParent: 'dev.shoal.cgroup-parent',
+  /** The host's ID for root in the pod's user namespace. */
+  firstHostId: 'dev.shoal.first-host-id',
   imageId: 'dev.shoal.image-id',
   pidsLimit: 'dev.shoal.pids-limit',
   stdin: 'dev.shoal.stdin',

@@ -14,7 +14,9 @@ const url = { url: [1, 'string'] } as const;
 const optionalNumber = { value: [1, 'int64'] } as const;
 const imageName = { name: [1, 'string'] } as const;
 const profile = { type: [1, 'int64'], name: [2, 'string'] } as const;
-const namespaces = { network: [1, 'int64'], pid: [2, 'int64'], ipc: [3, 'int64'], target: [4, 'string'] } as const;
+const idMapping = { hostId: [1, 'int64'], containerId: [2, 'int64'], length: [3, 'int64'] } as const;
+const userNamespace = { mode: [1, 'int64'], uids: [2, idMapping, 'repeated'], gids: [3, idMapping, 'repeated'] } as const;
+const namespaces = { network: [1, 'int64'], pid: [2, 'int64'], ipc: [3, 'int64'], target: [4, 'string'], users: [5, userNamespace] } as const;
 
 const sandboxConfig = {
   metadata: [1, { name: [1, 'string'], uid: [2, 'string'], namespace: [3, 'string'], attempt: [4, 'int64'] }],
@@ -61,14 +63,17 @@ const containerConfig = {
   env: [6, { name: [1, 'string'], value: [2, 'string'] }, 'repeated'],
   mounts: [7, {
     target: [1, 'string'], source: [2, 'string'], readOnly: [3, 'bool'], relabel: [4, 'bool'], propagation: [5, 'int64'],
+    uids: [6, idMapping, 'repeated'], gids: [7, idMapping, 'repeated'], recursiveReadOnly: [8, 'bool'],
   }, 'repeated'],
   devices: [8, { target: [1, 'string'], source: [2, 'string'], permissions: [3, 'string'] }, 'repeated'],
   labels: [9, 'map'],
+  annotations: [10, 'map'],
   logPath: [11, 'string'],
   stdin: [12, 'bool'],
   stdinOnce: [13, 'bool'],
   tty: [14, 'bool'],
   linux: [15, { resources: [1, resources], security: [2, containerSecurity] }],
+  cdiDevices: [17, { name: [1, 'string'] }, 'repeated'],
 } as const;
 
 const container = {
@@ -97,7 +102,10 @@ const image = {
 /** The request and the reply of each call. */
 export const runtimeService = {
   Version: [empty, { name: [2, 'string'], version: [3, 'string'] }],
-  Status: [{ verbose: [1, 'bool'] }, { info: [2, 'map'] }],
+  Status: [{ verbose: [1, 'bool'] }, {
+    info: [2, 'map'],
+    handlers: [3, { name: [1, 'string'], features: [2, { recursiveReadOnly: [1, 'bool'], userNamespaces: [2, 'bool'] }] }, 'repeated'],
+  }],
   RunPodSandbox: [{ config: [1, sandboxConfig], handler: [2, 'string'] }, id],
   StopPodSandbox: [id, empty],
   RemovePodSandbox: [id, empty],
@@ -149,3 +157,4 @@ export type SandboxConfig = Encodable<typeof sandboxConfig>;
 export type ContainerConfig = Encodable<typeof containerConfig>;
 export type Security = Encodable<typeof containerSecurity>;
 export type Resources = Encodable<typeof resources>;
+export type UserNamespace = Encodable<typeof userNamespace>;

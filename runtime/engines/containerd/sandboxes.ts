@@ -17,6 +17,8 @@ import { loadBuiltin } from './images.ts';
 import { kubernetesLabels, label } from './labels.ts';
 import { namespaceMode, profileType, sandboxReady } from './messages.ts';
 import type { Sandbox, SandboxConfig } from './messages.ts';
+import { createPodCgroup, isPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
+import { freeIdRange, idsPerPod, userNamespaceOf } from './user-namespaces.ts';
 
 export interface SandboxOptions {
   /** The PeerId. Only sandboxes and containers labelled with it are seen. */
@@ -36,6 +38,8 @@ export class Sandboxes {
   readonly #options: SandboxOptions;
   /** The addresses of sandboxes being created, which containerd doesn't list yet. */
   readonly #reserved = new Set<string>();
+  /** The first host ID of each user namespace, by pod. A list may be older than a sandbox that was created meanwhile. */
+  readonly #idRanges = new Map<string, string>();
 
   constructor(cri: CriClient, options: SandboxOptions) {
     this.#cri = cri;
@@ -64,9 +68,9 @@ export class Sandboxes {
     if (driver === undefined) {
       throw new Error(`no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`);
     }
-    const labels = {
-      ...podLabels(owner, 'sandbox', pod, attempt), ...kubernetesLabels(pod), [label.cgroupParent]: cgroupParents[driver],
-    };
+    const cgroup = spec.resources === undefined ? cgroupParents[driver] : podCgroupPath(driver, pod.uid);
+    if (spec.resources !== undefined) await createPodCgroup(cgroup, spec.resources);
+    const labels = { ...podLabels(owner, 'sandbox', pod, attempt), ...kubernetesLabels(pod), [label.cgroupParent]: cgroup };
     if (hostNetwork) {
       await network?.settled();
       return this.#run(spec, labels);
@@ -78,10 +82,11 @@ export class Sandboxes {
     if (this.#reserved.has(ip)) throw new Error('no IP addresses available in this node\'s pod subnet');
     this.#reserved.add(ip);
     try {
+      const users = spec.userNamespace && { [label.firstHostId]: this.#reserveIds(pod.uid, sandboxes) };
       const lease = { uid: pod.uid, ip };
       const [bridge] = await Promise.all([network.prepare(lease), ensureCni(this.#cri, daemon)]);
       const networkLabels = { [label.podIP]: ip, [label.hostname]: spec.hostname };
-      return await withLink(bridge, lease, () => this.#run(spec, { ...labels, ...networkLabels }));
+      return await withLink(bridge, lease, () => this.#run(spec, { ...labels, ...networkLabels, ...users }));
     } finally {
       this.#reserved.delete(ip);
     }
@@ -97,6 +102,16 @@ export class Sandboxes {
     if (sandbox === null) return;
     await nullIfGone(this.#cri.call('RemovePodSandbox', { id }));
     await rm(this.dirOf(sandbox.labels), { recursive: true, force: true });
+    this.#idRanges.delete(podOf(sandbox.labels).uid);
+    const cgroup = sandbox.labels[label.cgroupParent] ?? '';
+    if (isPodCgroup(cgroup)) await removePodCgroup(cgroup);
+  }
+
+  #reserveIds(uid: string, listed: readonly Sandbox[]): string {
+    const taken = [...this.#idRanges.values(), ...listed.flatMap(({ labels }) => labels[label.firstHostId] ?? [])];
+    const range = this.#idRanges.get(uid) ?? freeIdRange(taken);
+    this.#idRanges.set(uid, range);
+    return range;
   }
 
   /** Records a running sandbox's address. If the node has lost that address, stops the sandbox so that it is replaced. */
@@ -133,10 +148,13 @@ export class Sandboxes {
 
   async #run(spec: SandboxSpec, labels: Labels): Promise<SandboxFact> {
     const mode = (ofHost = false): number => (ofHost ? namespaceMode.node : namespaceMode.pod);
+    const users = userNamespaceOf(labels);
     const config = this.configOf(labels, {
-      sysctls: { ...spec.hostNetwork ? {} : networkSysctls, ...spec.sysctls },
+      sysctls: {
+        ...spec.hostNetwork ? {} : networkSysctls, ...users && { 'net.ipv4.ping_group_range': `0 ${idsPerPod - 1}` }, ...spec.sysctls,
+      },
       security: {
-        namespaces: { network: mode(spec.hostNetwork), pid: mode(spec.hostPID), ipc: mode(spec.hostIPC) },
+        namespaces: { network: mode(spec.hostNetwork), pid: mode(spec.hostPID), ipc: mode(spec.hostIPC), users },
         seccomp: { type: spec.hidden ? profileType.unconfined : profileType.runtimeDefault },
       },
     });

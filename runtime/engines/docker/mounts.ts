@@ -11,7 +11,7 @@ const propagations = { HostToContainer: 'rslave', Bidirectional: 'rshared' } as 
 export async function mountConfig(
   mounts: readonly ContainerMount[], relabels: boolean,
 ): Promise<Pick<Dockerode.HostConfig, 'Mounts' | 'Binds'>> {
-  const labelled = mounts.filter(({ relabel }) => relabels && relabel);
+  const labelled = mounts.filter(({ relabel, recursiveReadOnly }) => relabels && relabel && !recursiveReadOnly);
   return {
     Mounts: mounts.filter((mount) => !labelled.includes(mount)).map(bindMount),
     ...labelled.length > 0 && { Binds: await Promise.all(labelled.map(labelledBind)) },
@@ -29,8 +29,9 @@ async function labelledBind({ source, target, readOnly, propagation }: Container
   return `${source}:${target}:${readOnly ? 'ro' : 'rw'},z${propagation === undefined ? '' : `,${propagations[propagation]}`}`;
 }
 
-export function bindMount({ source, target, readOnly, propagation }: ContainerMount): Dockerode.MountSettings {
+export function bindMount({ source, target, readOnly, recursiveReadOnly, propagation }: ContainerMount): Dockerode.MountSettings {
   const mount: Dockerode.MountSettings = { Type: 'bind', Source: source, Target: target, ReadOnly: readOnly };
+  if (recursiveReadOnly) return { ...mount, BindOptions: { ReadOnlyForceRecursive: true } as never };
   // Docker refuses an explicit `rprivate` for a source that contains its own data directory, such as the host's root.
   return propagation === undefined ? mount : { ...mount, BindOptions: { Propagation: propagations[propagation] } };
 }

@@ -3,6 +3,7 @@
 // On the pod network, Docker gives the sandbox no network and Shoal adds the interface, so that Docker's firewall
 // rules for its own bridges don't apply. Without a pod network, the sandbox goes on Docker's default bridge.
 
+import { basename } from 'node:path';
 import type Dockerode from 'dockerode';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { sandboxImage } from '../images/archive.ts';
@@ -14,9 +15,13 @@ import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
 import { isInside } from '../shared/container-process.ts';
 import { setNetworkSysctls, splitSysctls } from './sysctls.ts';
 import type { Sysctls } from './sysctls.ts';
+import { createPodCgroup, podCgroupPath } from '../shared/pod-cgroup.ts';
+import { featuresOf } from './features.ts';
 
 /** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
 const sysctlsLabel = 'dev.shoal.interface-sysctls';
+
+export const podCgroupLabel = 'dev.shoal.pod-cgroup';
 
 export interface SandboxHost {
   readonly docker: Dockerode;
@@ -34,12 +39,14 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
   const mode = spec.hostNetwork ? 'host' : ip === null ? 'bridge' : 'none';
   const bindings = mode === 'bridge' ? portBindings(spec) : {};
   const { atStart, ofInterface } = splitSysctls(spec, mode === 'none');
+  const cgroup = await podCgroup(host.docker, spec);
   const container = await createOrAdopt(host.docker, {
     name,
     Image: sandboxImage.name,
     ...spec.hostNetwork ? {} : { Hostname: spec.hostname },
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt), ...ip === null ? {} : { [label.podIP]: ip },
+      ...cgroup !== null && { [podCgroupLabel]: cgroup },
       ...Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) },
     },
     // NetworkDisabled would start faster, but Docker then reports no usage for the pod's containers.
@@ -49,6 +56,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       NetworkMode: mode, IpcMode: 'shareable',
       PortBindings: bindings,
       Runtime: spec.runtimeHandler,
+      ...cgroup !== null && { CgroupParent: cgroup.endsWith('.slice') ? basename(cgroup) : cgroup },
       SecurityOpt: spec.hidden ? ['seccomp=unconfined'] : [],
       Sysctls: { ...atStart },
     },
@@ -63,6 +71,13 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
 export async function observeSandbox(host: SandboxHost, info: Dockerode.ContainerInspectInfo): Promise<SandboxFact> {
   const fact = sandboxFact(info, host.hostIP);
   return attach(host, info).then(() => fact, () => ({ ...fact, ip: '', running: false }));
+}
+
+async function podCgroup(docker: Dockerode, { pod, resources }: SandboxSpec): Promise<string | null> {
+  if (resources === undefined) return null;
+  const path = podCgroupPath((await featuresOf(docker)).cgroupDriver, pod.uid);
+  await createPodCgroup(path, resources);
+  return path;
 }
 
 async function requireRuntime(docker: Dockerode, handler: string): Promise<void> {

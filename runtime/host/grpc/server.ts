@@ -1,6 +1,7 @@
 // A gRPC server on a Unix socket.
 
 import { rm } from 'node:fs/promises';
+import type { Duplex } from 'node:stream';
 import grpc from '@grpc/grpc-js';
 import { decode, encode } from './schema.ts';
 import type { Decoded, Encodable } from './schema.ts';
@@ -18,13 +19,31 @@ export type Implementation = (server: grpc.Server) => void;
 
 /** Replaces whatever is at `socket`. Resolves with a function that stops the server and cancels its calls. */
 export async function serveGrpc(socket: string, implementations: readonly Implementation[]): Promise<() => void> {
-  const server = new grpc.Server({ 'grpc.enable_channelz': 0 });
-  for (const add of implementations) add(server);
+  const server = serverWith(implementations);
   await rm(socket, { force: true });
   await new Promise<void>((resolve, reject) => {
     server.bindAsync(`unix://${socket}`, grpc.ServerCredentials.createInsecure(), (error) => error === null ? resolve() : reject(error));
   });
   return () => server.forceShutdown();
+}
+
+export interface GrpcAcceptor {
+  accept(connection: Duplex): void;
+  close(): void;
+}
+
+/** Serves the connections of a socket on which the caller listens. */
+export function acceptGrpc(implementations: readonly Implementation[]): GrpcAcceptor {
+  const server = serverWith(implementations);
+  const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+  return { accept: (connection) => injector.injectConnection(connection), close: () => server.forceShutdown() };
+}
+
+function serverWith(implementations: readonly Implementation[]): grpc.Server {
+  // With channelz turned off, `forceShutdown` would leave connections open.
+  const server = new grpc.Server();
+  for (const add of implementations) add(server);
+  return server;
 }
 
 export const serve = <S extends Service>(service: S, handlers: Handlers<S>): Implementation => (server) => {

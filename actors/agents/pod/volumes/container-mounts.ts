@@ -37,7 +37,10 @@ export function planMountPoints(
 
 interface SubPathMount { readonly volume: string; readonly call: SubPathCall; readonly mount: ContainerMount }
 
-export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus): MountPlan | Unavailable {
+export const asksToRecurse = ({ recursiveReadOnly = 'Disabled' }: VolumeMount): boolean => recursiveReadOnly !== 'Disabled';
+
+/** `recurses`: the engine can make mounts recursively read-only. */
+export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus, recurses: boolean = false): MountPlan | Unavailable {
   const { volumeMounts: declared = [], volumeDevices = [] } = containersOf(pod).find(({ name }) => name === spec.name) ?? {};
   const missing = (name: string): Unavailable =>
     ({ error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"` });
@@ -48,9 +51,11 @@ export function planMounts(pod: Pod, spec: ContainerSpec, status: VolumeStatus):
     const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
     const volume = status.prepared.get(name);
     if (volume === undefined) return missing(name);
+    if (volumeMount.recursiveReadOnly === 'Enabled' && !recurses) return { error: `this node can't mount "${name}" recursively read-only` };
     const mount: ContainerMount = {
       source: volume.path, target: mountTarget(mountPath), readOnly: readOnly || volume.readOnly,
       ...mountPropagation === 'None' ? {} : { propagation: mountPropagation },
+      ...recurses && asksToRecurse(volumeMount) ? { recursiveReadOnly: true } : {},
       ...volume.optional ? { optional: true } : {},
       ...isMadeByShoal(volume.call) ? { relabel: true } : {},
     };

@@ -16,6 +16,7 @@ import { createPodVolumes } from './pod-volumes.ts';
 import type { PodVolumes, PullImage } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
 import { measureEmptyDirs } from './measure.ts';
+import { hasFeature } from '../../../core/kubelet-settings.ts';
 
 /** Callbacks are called synchronously if there is nothing to wait for. */
 export interface VolumeManager {
@@ -116,7 +117,7 @@ export function createVolumeManager(services: PeerServices, recorder: Recorder, 
       const volumes = volumesOf(pod);
       volumes.prepare(pod, podIP, (status) => {
         if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
-        const plan = planMounts(pod, spec, status);
+        const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
         if ('error' in plan) return done(configError(plan.error));
         createWithMounts(services, pod.metadata.uid, spec, plan, (result) => {
           if (!result.ok) volumes.invalidate();
@@ -168,6 +169,8 @@ function createWithMounts(
     callEach(services, calls.map((call) => ({ call })), ({ call }, reply) => {
       if (!reply.ok) error ??= `failed to create the mount point "${call.path}" of container "${spec.name}": ${reply.message}`;
     }, () => {
+      // These come from device plugins. A volume at the same place wins.
+      mounts.push(...(spec.mounts ?? []).filter(({ target }) => !mounts.some((mount) => mount.target === target)));
       if (error === null) services.runtime({ call: 'create-container', container: { ...spec, mounts, ...devices.length > 0 && { devices } } }, done);
       else done(configError(error));
     });

@@ -20,9 +20,10 @@ export function recommendFromResource(
   const samples: PodSample[] = [];
   for (const pod of workload.pods) {
     const containers = [...pod.spec.containers, ...sidecarsOf(pod)].filter(isCounted);
-    const request = sum(containers.map((one) => quantityMilli(one.resources?.requests?.[name] ?? '0') ?? 0));
+    const ofPod = container === undefined ? quantityMilli(pod.spec.resources?.requests?.[name] ?? '0') : 0;
+    const request = ofPod || sum(containers.map((one) => quantityMilli(one.resources?.requests?.[name] ?? '0') ?? 0));
     const lacking = request === 0 ? containers[0] : containers.find((one) => !one.resources?.requests?.[name]);
-    if (target.averageValue === undefined && lacking !== undefined) {
+    if (target.averageValue === undefined && lacking !== undefined && !ofPod) {
       return `missing request for ${name} in container ${lacking.name} of Pod ${pod.metadata.name}`;
     }
     if (containers.length === 0) continue;

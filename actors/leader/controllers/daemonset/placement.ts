@@ -10,7 +10,7 @@ import { revisionLabel } from '../../../../cluster/objects/workloads.ts';
 import type { DaemonSet } from '../../../../cluster/objects/workloads.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
-import { runtimeMismatch, runtimeOf } from '../../../agents/pod/runtime-fit.ts';
+import { featureMismatch, featuresOfNode, runtimeMismatch, runtimeOf } from '../../../agents/pod/runtime-fit.ts';
 
 /** A node and the set's pods on it, oldest first. */
 export interface Slot {
@@ -41,7 +41,8 @@ export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly P
     const allowed = fits && !effects.includes('NoExecute');
     const here = podsByNode.get(name) ?? [];
     podsByNode.delete(name);
-    const canRun = runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null;
+    const canRun = runtimeMismatch(runtimeOf(node.status?.nodeInfo), { spec }, undefined) === null
+      && featureMismatch(featuresOfNode(node), { spec }) === null;
     const ready = conditionOf(node.status?.conditions, 'Ready')?.status ?? 'True';
     // Whatever the pods tolerate, an unreachable node can neither start nor stop one.
     const wanted = allowed && canRun && !effects.includes('NoSchedule') && ready !== 'Unknown';

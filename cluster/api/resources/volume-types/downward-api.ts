@@ -12,6 +12,7 @@ import { filesPlan, validateDefaultMode, validateFile, withDefaultMode } from '.
 import type { Files, ProjectedFile } from './files.ts';
 import type { Unavailable, VolumeContext, VolumeType } from './volume-type.ts';
 import { containersOf } from '../../../objects/pod-containers.ts';
+import { withPodLimits } from '../../../objects/pod-resources.ts';
 
 export const downwardAPI: VolumeType<VolumeSources['downwardAPI']> = {
   defaults: (source) => defaultDownward(withDefaultMode(source)),
@@ -68,7 +69,7 @@ function valueOf({ fieldRef, resourceFieldRef }: DownwardFile, { pod, node }: Vo
   if (resourceFieldRef === undefined) return metadataValue(fieldRef?.fieldPath ?? '', pod.metadata);
   const container = containersOf(pod).find(({ name }) => name === resourceFieldRef.containerName);
   if (container === undefined) return { error: `container ${resourceFieldRef.containerName} not found` };
-  return resourceValue(resourceFieldRef, container, node.capacity);
+  return resourceValue(resourceFieldRef, withPodLimits(container, pod.spec), node.capacity);
 }
 
 function metadataValue(path: string, metadata: ObjectMeta): string | Unavailable {
