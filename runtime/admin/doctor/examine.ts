@@ -10,7 +10,7 @@ import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkFirewall } from './firewall.ts';
 import { localHost } from './host.ts';
-import { checkPathMtu, podRangeOf } from './pod-network.ts';
+import { backendFor, checkPathMtu, checkWireguard, podRangeOf } from './pod-network.ts';
 import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
 import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from './system.ts';
 import { neededPorts } from '../firewall/needs.ts';
@@ -25,7 +25,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
   const ports = (protocol: string): number[] => neededPorts(settings, false).filter((port) => port.protocol === protocol).map(({ first }) => first);
   const podRange = await podRangeOf(dir, settings, member !== undefined);
   const network = isLinuxRoot() ? [
-    checkTools(localHost), checkModules(localHost), checkReplicatedVolumes(dir, localHost),
+    checkTools(localHost), checkModules(localHost), checkWireguard(localHost, await backendFor(dir, settings)), checkReplicatedVolumes(dir, localHost),
     checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }), checkRouteManager(localHost),
     member === undefined || runningPeer(dir) !== null ? [] : checkPathMtu(localHost, hostOf(member), settings.hostIP),
   ] : [

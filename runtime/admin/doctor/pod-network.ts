@@ -1,9 +1,10 @@
-// Checks of the pod network that depend on the cluster: its range, its broken paths, and the MTU.
+// Checks of the pod network that depend on the cluster: its range, its broken paths, WireGuard, and the MTU.
 
 import type { PeerStatus } from '../../../actors/replication/status.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { isLoopback } from '../../../cluster/objects/ipv4.ts';
-import { defaultNetworkConfig, networkConfigPath } from '../../../cluster/objects/network-config.ts';
+import { defaultNetworkConfig, networkConfigPath, parseNetworkConfig, usesWireguard } from '../../../cluster/objects/network-config.ts';
+import type { NetworkBackend } from '../../../cluster/objects/network-config.ts';
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import { deviceOf } from '../../host/interfaces.ts';
@@ -35,6 +36,22 @@ export async function checkPaths(dir: string): Promise<Finding[]> {
   return broken.length > 0 ? broken : [ok('no node reports a broken path, or one too narrow for the pods\' MTU')];
 }
 
+/** Without WireGuard, only the backends `auto` and `vxlan`, and a cluster on one LAN, work. */
+export async function checkWireguard(host: Host, backend: NetworkBackend | undefined): Promise<Finding[]> {
+  if (backend !== undefined && !usesWireguard(backend)) return [];
+  const { ok, warn, fail } = findingsOf('wireguard'), report = backend === 'wireguard' ? fail : warn;
+  const effect = backend === 'wireguard' ? 'its pods reach no other node' : 'its pods reach only nodes on its LAN, and none in most clouds';
+  if (await host.run('wg', '--version') === null) return [report(`wg is missing, so ${effect}`, 'install the package wireguard-tools')];
+  if (host.exists('/sys/module/wireguard') || await host.run('modprobe', '--dry-run', 'wireguard') !== null) return [ok('wg, and the kernel\'s module')];
+  if (await host.run('wireguard-go', '--version') !== null) return [ok('wg, and wireguard-go in place of the kernel\'s module')];
+  return [report(`the kernel has no WireGuard, so ${effect}`, 'install the package wireguard-go, or a kernel with the module wireguard')];
+}
+
+/** The running cluster's, or else the flag's. */
+export async function backendFor(dir: string, settings: Settings): Promise<NetworkBackend | undefined> {
+  return parseNetworkConfig(await askPeer<ConfigMap>(dir, `${networkConfigPath}?resourceVersion=0`))?.backend ?? settings.network?.backend;
+}
+
 /** Measures the path to a member with `ping`. There is no finding if that is missing, or gets no answer at all. */
 export async function checkPathMtu(host: Host, member: string, hostIP: string): Promise<Finding[]> {
   const link = isLoopback(hostIP) ? null : await host.run('ip', '-oneline', 'link', 'show', 'dev', deviceOf(hostIP) ?? '');
@@ -53,7 +70,7 @@ export async function checkPathMtu(host: Host, member: string, hostIP: string): 
     else high = middle;
   }
   return [warn(`the path to ${member} carries packets of ${low} bytes, and this machine's interface has an MTU of ${linkMtu}`,
-    `set \`mtu: "${low - vxlanOverhead}"\` or less in the ConfigMap kube-system/shoal-network`)];
+    `if the backend is auto or vxlan, set \`mtu: "${low - vxlanOverhead}"\` or less in the ConfigMap kube-system/shoal-network`)];
 }
 
 /** Null unless the peer in `dir` runs and answers. */

@@ -9,6 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judgeDisk } from '../../../../runtime/admin/doctor/disk.ts';
 import { checkFirewall } from '../../../../runtime/admin/doctor/firewall.ts';
+import { checkWireguard } from '../../../../runtime/admin/doctor/pod-network.ts';
 import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from '../../../../runtime/admin/doctor/system.ts';
 import { shoalCommand } from '../../../e2e/cluster.ts';
 
@@ -38,6 +39,14 @@ test('a firewall gets a fix in its own terms, for only what it lacks', async () 
   const legacy = '-P INPUT DROP\n-A INPUT -p tcp -m multiport --dports 22,6443:7443 -j ACCEPT';
   const [{ message }] = await checkFirewall(host(() => legacy, { '/proc/net/ip_tables_names': 'filter' }), needs);
   assert.is(message, 'iptables-legacy drops by default and has no rule for 8472/udp, pod traffic (10.244.0.0/16)');
+});
+
+test('WireGuard comes from the kernel or from wireguard-go, and only the backend wireguard can\'t do without it', async () => {
+  const neither = (command) => (command.includes('wireguard') ? null : '');
+  for (const [run, backend, expected] of [
+    [without('modprobe'), 'wireguard', /^ok .*wireguard-go/], [without('wireguard-go'), undefined, /^ok .*kernel/],
+    [neither, 'adaptive', /^warn the kernel has no/], [without('wg'), 'wireguard', /^fail wg is missing/], [without('wg'), 'auto', /^$/],
+  ]) assert.match((await checkWireguard(host(run), backend)).map(({ status, message }) => `${status} ${message}`).join(), expected);
 });
 
 test('what the pod network needs is a failure, and what is optional or unknown is a warning', async () => {
