@@ -2,6 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { updateOp } from '../../cluster/objects/objects.ts';
+import { workerNamed } from '../../cluster/state/workers.ts';
+import { checkWrite } from '../../cluster/workers/writes.ts';
 import { core, csiCluster, driver, storageApi } from './csi.ts';
 
 const secret = (scene, name, namespace = 'default') =>
@@ -55,6 +58,20 @@ test('two pods on a worker share one staged volume, and the driver gets secrets,
   assert.equal(scene.calls(), ['peer-2 mount published', 'peer-2 unmount published']);
   const { volumesInUse, volumesAttached } = scene.call('GET', '/api/v1/nodes/peer-2').object.status, name = `kubernetes.io/csi/${driver}^disk-data`;
   assert.equal([volumesInUse, volumesAttached], [[name], [{ name, devicePath: '' }]]);
+});
+
+test("a worker may write only its own CSINode, and only the status of its own pods' claims", () => {
+  const scene = csiCluster({ workers: 2 });
+  scene.claim('data');
+  scene.run('a', 2, 'data');
+  scene.ready('a');
+  const { state } = scene.world.checker.history, [claim] = scene.all('core/persistentvolumeclaims'), [, csiNode] = scene.all('storage.k8s.io/csinodes');
+  const verdicts = (resource, object, change) => ['peer-2', 'peer-3']
+    .map((node) => checkWrite(state, workerNamed(state, node), updateOp(resource, object, { ...object, ...change })).reason ?? 'allowed');
+  assert.equal(verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, capacity: { storage: '2Gi' } } }), ['allowed', 'Forbidden']);
+  assert.equal(verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, phase: 'Lost' } }), ['Forbidden', 'Forbidden']);
+  assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { spec: { drivers: [] } }), ['allowed', 'Forbidden']);
+  assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { metadata: { ...csiNode.metadata, ownerReferences: [] } }), ['Forbidden', 'Forbidden']);
 });
 
 test('an inline volume is published without staging or attaching, and again if the driver asks', () => {
