@@ -11,7 +11,8 @@ import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 
 export async function prepareKubeletRoot(options: KubeletDirOptions, engine: EngineFiles | undefined): Promise<KubeletRoot> {
   const { dir, settings, log } = options;
-  const path = await openKubeletRoot(options, async (root) => engine === undefined || await sharesFiles(engine, root));
+  // The probe fails on a full disk, which must not keep the peer from starting.
+  const path = await openKubeletRoot(options, async (root) => engine === undefined || await sharesFiles(engine, root).catch(() => true));
   if (path === ownKubeletDirs(realpathSync(dir)).kubeletRootDir) return { path, holdsVolumes: false };
   await shareMounts(path).catch((error: Error) => log(`CSI drivers can't mount volumes, because ${path} is not shared: ${error.message}`));
   // Whoever put the data directory on a disk of its own expects pods to fill that disk, and not the system's.

@@ -1,9 +1,12 @@
-// Resize, runtime handlers, profiles, the PID limit and the kubelet's pages, on the peers of pod-lifecycle.test.ts.
+// Resize, log paths, devices, pod limits, runtime handlers, profiles, the PID limit and the kubelet's pages, on the peers of pod-lifecycle.test.ts.
 
 import { existsSync, lstatSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { isReady } from '../../cluster/objects/conditions.ts';
+import { devicePlugin, registration } from '../../runtime/engines/devices/messages.ts';
+import { connectGrpc } from '../../runtime/host/grpc/client.ts';
+import { serve, serveGrpc } from '../../runtime/host/grpc/server.ts';
 import { freePort } from '../ports.ts';
 import { until } from './cluster.ts';
 
@@ -52,7 +55,44 @@ export function nodeFeatureTests(on, { runtime, image, create, waitFor }) {
     assert.equal([existsSync(folder), lstatSync(link, { throwIfNoEntry: false })], [false, undefined]);
   });
 
+  on("a plugin's only device goes to one pod, and to the next once that one is gone", async (cluster) => {
+    const peer = cluster.peer(1), dir = join(peer.dir, 'kubelet/device-plugins'), resource = 'example.com/zero';
+    const target = runtime === 'docker' ? '/dev/lent' : '/dev/zero';
+    const stop = await serveGrpc(join(dir, 'zero.sock'), [serve(devicePlugin, {
+      GetDevicePluginOptions: () => ({}),
+      ListAndWatch: (_, send) => send({ devices: [{ id: 'good', health: 'Healthy' }, { id: 'bad', health: 'Unhealthy' }] }),
+      Allocate: ({ containers: [{ ids }] }) => ({ containers: [{ env: { LENT: ids.join() }, devices: [{ source: '/dev/zero', target }] }] }),
+    })]);
+    const kubelet = connectGrpc(join(dir, 'kubelet.sock'));
+    try {
+      await kubelet.call(registration, 'Register', { version: 'v1beta1', endpoint: 'zero.sock', resource }, 60_000);
+      const spec = { containers: [{ name: 'main', image, command: idle, resources: { limits: { [resource]: '1' } } }] };
+      await create(peer, 'holder', spec);
+      await waitFor(peer, 'holder', 'ready', isReady);
+      await create(peer, 'next', spec);
+      await waitFor(peer, 'next', 'unschedulable', ({ status }) => status.conditions?.[0].message?.includes(`Insufficient ${resource}`));
+      const { status } = await peer.api.json('GET', `/api/v1/nodes/${peer.name}`);
+      assert.equal([status.capacity[resource], status.allocatable[resource]], ['2', '1']);
+      await peer.kubectlOk('delete', 'pod', 'holder');
+      await waitFor(peer, 'next', 'ready', isReady);
+      assert.is(await run(peer, 'next', `[ -c ${target} ] && echo $LENT`), 'good\n');
+    } finally {
+      kubelet.close();
+      stop();
+    }
+  });
+
   if (runtime !== 'docker') return;
+
+  on("a pod's containers share its memory limit", async (cluster) => {
+    const peer = cluster.peer(1), command = ['busybox', 'dd', 'if=/dev/zero', 'of=/dev/null', 'bs=40M'];
+    const containers = ['a', 'b'].map((name) => ({ name, image, command }));
+    await create(peer, 'shared', { restartPolicy: 'Never', resources: { limits: { cpu: '100m', memory: '64Mi' } }, containers });
+    await waitFor(peer, 'shared', 'limited', ({ status }) => process.getuid() === 0
+      ? status.containerStatuses?.some(({ state }) => state.terminated?.exitCode === 137)
+      : status.conditions?.[0].message?.includes("can't limit a pod's containers together"));
+    await peer.kubectlOk('delete', 'pod', 'shared', '--grace-period=1');
+  });
 
   on('the kubelet port serves metrics to those who may get nodes/metrics', async (cluster) => {
     const peer = cluster.peer(1), node = `/api/v1/nodes/${peer.name}`;
