@@ -66,7 +66,7 @@ export const workerLimits = {
   /** A worker whose connection broke is suspected after this long, unless it has moved. */
   lostGraceMs: 1_500,
   /** The same for one whose member failed or released it, which says nothing about the worker. */
-  moveGraceMs: 30_000,
+  moveGraceMs: 15_000,
   /** Both grow by this much for each worker that is looking for a member at the same time. */
   graceMsPerWorker: 10,
   suspectMs: 4_000,

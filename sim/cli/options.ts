@@ -8,10 +8,12 @@ import type { Canary } from '../world/canary.ts';
 import { drawPlan, faultClasses } from '../faults/plan.ts';
 import type { FaultClass, FaultPlan } from '../faults/plan.ts';
 import { userNames } from '../faults/users.ts';
+import { BadInput } from '../artefact.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {
   readonly peers: number;
+  readonly workerNodes?: number;
   readonly minutes: number;
   readonly classes?: readonly FaultClass[];
   readonly users?: 'all' | readonly string[];
@@ -25,6 +27,7 @@ export const peersMax = 200, minutesMax = 1_000, workersMax = 64;
 export function drawFlags(command: Command): Command {
   return command
     .option('--peers <n>', 'number of peers', integer(1, peersMax), 5)
+    .option('--worker-nodes <n>', 'how many of the peers are workers (default: some, in one run of four)', integer(0, peersMax))
     .option('--minutes <n>', 'simulated minutes', minutes, 10)
     .option('--classes <list>', `inject only these classes of fault: ${faultClasses.join(', ')}`, classes)
     .option('--users <list>', `simulated users to run, or "all": ${userNames.join(', ')}`, users)
@@ -37,16 +40,23 @@ export const workersOption = ['--workers <n>', 'number of worker processes', int
 export function draw(number: number, flags: DrawFlags): FaultPlan {
   const { peers, minutes: length, classes: allowed, users: who } = flags;
   return drawPlan(number, {
-    peers, minutes: length, ...allowed === undefined ? {} : { classes: allowed },
+    peers, minutes: length, workers: workerNodesOf(flags), ...allowed === undefined ? {} : { classes: allowed },
     ...who === undefined ? {} : { users: who },
   });
+}
+
+function workerNodesOf({ peers, workerNodes, mutant }: DrawFlags): number | 'some' {
+  if (workerNodes !== undefined && workerNodes >= peers) throw new BadInput(`--worker-nodes must be less than --peers, which is ${peers}`);
+  // A mutant's known seeds were found without workers.
+  return workerNodes ?? (mutant === undefined ? 'some' : 0);
 }
 
 /** The flags that `draw` was called with, for a command to be printed. */
 export function drawText(flags: DrawFlags): string {
   const { peers, minutes: length, classes: allowed, users: who, canary: name, mutant } = flags;
   return [
-    `--peers ${peers} --minutes ${length}`, ...allowed === undefined ? [] : [`--classes ${allowed.join()}`],
+    `--peers ${peers} --minutes ${length}`, ...flags.workerNodes === undefined ? [] : [`--worker-nodes ${flags.workerNodes}`],
+    ...allowed === undefined ? [] : [`--classes ${allowed.join()}`],
     ...who === undefined ? [] : [`--users ${who === 'all' ? who : who.join()}`],
     ...name === undefined ? [] : [`--canary ${name}`],
     ...mutant === undefined ? [] : [`--mutant ${mutant}`],

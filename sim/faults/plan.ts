@@ -207,6 +207,8 @@ export interface PlanOptions {
   readonly classes?: readonly FaultClass[];
   /** Who uses the cluster; drawn without it. */
   readonly users?: 'all' | readonly string[];
+  /** How many of the peers are workers; none without it. `some` draws that, and leaves at least three members. */
+  readonly workers?: number | 'some';
 }
 
 /** Of so many runs that may have a class of faults, one has it. */
@@ -229,7 +231,9 @@ const quietMs = 4_000;
 
 export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
   const { peers, minutes, classes: allowed = faultClasses, users = drawUsers(seed) } = options;
-  const classes = faultClasses.filter((each) => allowed.includes(each) && peers >= (peersMin[each] ?? 1)
+  const workers = options.workers === 'some' ? drawWorkers(seed, peers) : options.workers ?? 0;
+  // The release before an upgrade has no workers.
+  const classes = faultClasses.filter((each) => allowed.includes(each) && peers - workers >= (peersMin[each] ?? 1) && (workers === 0 || each !== 'upgrade')
     && createRandom(hash32(seed, hashText(each), 2)).chance(1, rareClasses[each] ?? classOneIn));
   const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55));
   const span = { peers, fromMs: quietMs, healMs };
@@ -240,9 +244,14 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
     // Back-off after crashes and failed pulls takes up to five minutes by itself.
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
-    ...drawCore(seed, peers, classes), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users),
+    ...drawCore(seed, peers, classes), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users), ...workers > 0 && { workers },
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };
+}
+
+function drawWorkers(seed: number, peers: number): number {
+  const random = createRandom(hash32(seed, 0x776f726b));
+  return peers > 3 && random.chance(1, 4) ? random.between(1, peers - 3) : 0;
 }
 
 /** Each for itself, so that a new one moves no other. */

@@ -4,7 +4,7 @@ import { quorum } from '../../cluster/log/voters.ts';
 import { requestOf } from '../../cluster/objects/requests.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { plural } from '../output/table.ts';
-import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
+import { hostnameLabel, membersOf, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { memoryText } from './model/obstacles.ts';
 import { quorumId } from './fix.ts';
@@ -20,7 +20,7 @@ export function quorumFixes(snapshot: Snapshot, trials: readonly Trial[]): Fix[]
   // Shoal makes voters of new nodes by itself. Growing Kubernetes' control plane is no matter of one command.
   if (first === undefined || snapshot.platform === 'kubernetes') return [];
   const needed = fatal.some(({ kind }) => kind === 'pair') ? 5 : 3;
-  const missing = needed - (snapshot.nodes.length - snapshot.down.length);
+  const missing = needed - membersOf(snapshot.nodes).filter(({ name }) => !snapshot.down.includes(name)).length;
   if (missing > 0) return addNodes(snapshot, first, missing, [quorumId]);
   const zone = fatal.find(({ kind }) => kind === 'zone');
   return zone === undefined ? addNodes(snapshot, first, 1, [quorumId]) : moveVoters(snapshot, zone);
@@ -72,7 +72,8 @@ const largestOf = ({ nodes }: Snapshot, failure: Failure): ScenarioNode => nodes
 
 /** Copies of a failed node, in the smallest other zone. */
 function addNodes(snapshot: Snapshot, failure: Failure, count: number, helps: readonly string[]): Fix[] {
-  const model = largestOf(snapshot, failure);
+  // Only members help a quorum.
+  const model = largestOf(helps.includes(quorumId) ? { ...snapshot, nodes: membersOf(snapshot.nodes) } : snapshot, failure);
   const size = (zone: string): number => snapshot.nodes.filter((node) => zoneOf(node) === zone).length;
   const [zone] = zonesOf(snapshot.nodes).filter((each) => each !== zoneOf(model)).sort((a, b) => size(a) - size(b));
   const names = Array.from({ length: snapshot.nodes.length + count }, (_, i) => `added-${i + 1}`)

@@ -27,6 +27,7 @@ import type { Loop, PaceFunction } from './loop.ts';
 import { createPrograms } from './programs.ts';
 import type { Programs } from './programs.ts';
 import { createTransport } from './transport.ts';
+import { isWorker, membersOf, reservedLabels } from '../scenario/nodes.ts';
 
 interface ClusterEvents {
   commit: [changes: readonly Change[]];
@@ -55,7 +56,7 @@ export interface Cluster {
   nowMs(): number;
   sleep(ms: number): Promise<void>;
   machine(node: string): Machine;
-  /** The nodes whose peers can answer clients. */
+  /** The members that can answer clients. */
   responsive(): Machine[];
   /** The leader, if clients and a quorum of voters can reach it. */
   leader(): Machine | undefined;
@@ -97,10 +98,14 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   });
   const epochMs = live?.epochMs ?? worldEpochMs;
   const host = { ...programs.host, ...live?.host, wallMs: () => Math.floor(epochMs + nowMs()) };
-  const nodes = spec.nodes.map(({ name, capacity, labels }) =>
-    ({ name, voter: spec.voters.includes(name), config: { capacity, labels, schedulingPolicy, ...live?.config }, host }));
+  const workers = spec.nodes.filter(isWorker);
+  const nodes = [...membersOf(spec.nodes), ...workers].map((node) => {
+    const { name, capacity } = node, reserved = reservedLabels(node);
+    const labels = Object.fromEntries(Object.entries(node.labels).filter(([key]) => !(key in reserved)));
+    return { name, voter: spec.voters.includes(name), config: { capacity, labels, schedulingPolicy, ...live?.config }, host };
+  });
   const clocks = nodes.map(() => ({ driftPpm: 0, wallSkewMs: epochMs - worldEpochMs }));
-  const world: World = createWorld({ ...scalePlan({ seed: spec.seed, peers: nodes.length }), clocks }, {
+  const world: World = createWorld({ ...scalePlan({ seed: spec.seed, peers: nodes.length }), clocks, ...workers.length > 0 && { workers: workers.length } }, {
     nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)),
     createChecker: () => observer(follow),
   });
@@ -117,7 +122,7 @@ function createCluster(spec: ClusterSpec, schedulingPolicy: SchedulingPolicy, li
   }
 
   const responsive = (): Machine[] =>
-    world.machines.filter(({ name, life }) => life !== null && !life.paused && !offline.has(name));
+    world.machines.filter((machine) => machine.life?.paused === false && !machine.isWorker && !offline.has(machine.name));
 
   function leader(): Machine | undefined {
     const candidates = responsive();

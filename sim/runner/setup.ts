@@ -11,6 +11,7 @@ import { scenarioLimits } from '../scenario/limits.ts';
 import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
 import { retrying } from './apply.ts';
 import type { Cluster } from './cluster.ts';
+import { reservedLabels } from '../scenario/nodes.ts';
 
 const pollMs = 250;
 /** Longer than controllers take to react to each other. */
@@ -22,6 +23,10 @@ export async function prepareNodes(cluster: Cluster): Promise<void> {
   await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
   for (const { name, taints, unschedulable = false } of nodes) {
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
+  }
+  for (const node of nodes) {
+    const metadata = { name: node.name, labels: reservedLabels(node) };
+    if (Object.keys(metadata.labels).length > 0) await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
   }
   if (timings === undefined) return;
   const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));

@@ -19,7 +19,7 @@ import { check, locator, readChecked } from './file.ts';
 import type { Locate } from './file.ts';
 import { collectManifests } from './manifests.ts';
 import type { Manifest } from './manifests.ts';
-import { expandNodes } from './nodes.ts';
+import { expandNodes, isWorker, membersOf, withWorkers } from './nodes.ts';
 import type { ScenarioNode } from './nodes.ts';
 import { isPodTarget } from './pod-target.ts';
 import { scenarioSchema } from './schema.ts';
@@ -78,13 +78,13 @@ export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
 }
 
 export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
-  nodes.slice(0, votersFor(nodes.length)).map(({ name }) => name);
+  membersOf(nodes).slice(0, votersFor(membersOf(nodes).length)).map(({ name }) => name);
 
 async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promise<Scenario> {
   if (file.nodes.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
     throw new BadInput(`${locate(['nodes'])}: a cluster has at most ${limits.membersMax} nodes; try \`shoal lab\``);
   }
-  const nodes = expandNodes(file.nodes);
+  const nodes = withWorkers(expandNodes(file.nodes), file.workers);
   const [mistake] = mistakesIn(file, nodes);
   if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
   const { name = 'scenario', seed, images, timings, scheduler, faults, expect, exec } = file;
@@ -113,12 +113,14 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
       names.add(name);
     }
   }
-  const votes = votersFor(nodes.length);
+  const members = membersOf(nodes).length, votes = votersFor(members);
+  if (members === 0) yield [['workers'], `at least one of the ${nodes.length} nodes must be a member`];
   if (file.voters !== undefined && new Set(file.voters).size !== votes) {
-    yield [['voters'], `a cluster of ${nodes.length} needs exactly ${votes}`];
+    yield [['voters'], `a cluster of ${members}${members < nodes.length ? ' members' : ''} needs exactly ${votes}`];
   }
   for (const [i, name] of (file.voters ?? []).entries()) {
     if (!names.has(name)) yield [['voters', i], `there is no node "${name}"`];
+    if (nodes.some((node) => node.name === name && isWorker(node))) yield [['voters', i], `${name} is a worker, and workers don't vote`];
   }
   const [, secondProgram] = file.controllers.flatMap((each, i) => 'program' in each ? [i] : []);
   if (secondProgram !== undefined) yield [['controllers', secondProgram], 'a scenario runs one program; start several from a script'];

@@ -2,10 +2,12 @@
 
 import { z } from 'zod';
 import { quantityMilli, quantityValue } from '../../cluster/objects/quantity.ts';
-import type { Taint } from '../../cluster/objects/types.ts';
+import type { KubeObject, Taint } from '../../cluster/objects/types.ts';
 import type { NodeCapacity } from '../../actors/services.ts';
 import { scenarioLimits } from './limits.ts';
 import { labelKey, labelValue, objectName, quantity } from './values.ts';
+import { workerLabel } from '../../cluster/objects/workers.ts';
+import { forbiddenLabels } from '../../cluster/api/admission/noderestriction.ts';
 
 export const zoneLabel = 'topology.kubernetes.io/zone';
 export const hostnameLabel = 'kubernetes.io/hostname';
@@ -64,6 +66,20 @@ export function capacityOf(resources: Readonly<Record<string, string>>): NodeCap
     extended,
   };
 }
+
+export const isWorker = ({ labels }: ScenarioNode): boolean => labels[workerLabel] === 'true';
+
+export const membersOf = (nodes: readonly ScenarioNode[]): ScenarioNode[] => nodes.filter((node) => !isWorker(node));
+
+/** The labels of a worker that only an administrator may set. */
+export function reservedLabels(node: ScenarioNode): Readonly<Record<string, string>> {
+  const keys = isWorker(node) ? forbiddenLabels({ metadata: { labels: node.labels } } as KubeObject, null) : [];
+  return Object.fromEntries(Object.entries(node.labels).filter(([key]) => keys.includes(key)));
+}
+
+/** Makes workers of the last `count` nodes. */
+export const withWorkers = (nodes: readonly ScenarioNode[], count: number): ScenarioNode[] =>
+  nodes.map((node, at) => (at < nodes.length - count ? node : { ...node, labels: { ...node.labels, [workerLabel]: 'true' } }));
 
 export const zoneOf = (node: ScenarioNode): string | undefined => node.labels[zoneLabel];
 

@@ -86,6 +86,7 @@ export const scenarioSchema = z.strictObject({
   duration: positiveDuration.refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d').prefault('5m')
     .describe('Simulated time, counted from when the applications have started.'),
   nodes: z.array(nodeGroup).min(1),
+  workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
   voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
   manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
   images: z.array(imageRule).default([]),

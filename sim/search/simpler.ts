@@ -20,15 +20,17 @@ const namingFields: readonly string[] = [...listFields, ...orderFields];
 export function withoutPeer(plan: FaultPlan, gone: number): FaultPlan | null {
   const { peers, clocks, core } = plan;
   if (peers <= 1 || core?.join() === String(gone)) return null;
+  const workers = (plan.workers ?? 0) - Number(gone > peers - (plan.workers ?? 0)), members = peers - 1 - workers;
+  if (members < 1) return null;
   const faults = plan.faults.flatMap((fault) => {
     const left = spare(fault, gone);
     return left === null ? [] : [left];
   });
-  if (peers - 1 < peersMinToLose && (core !== undefined || faults.some(({ kind }) => losses.has(kind)))) {
+  if (members < peersMinToLose && (core !== undefined || faults.some(({ kind }) => losses.has(kind)))) {
     return null;
   }
   return {
-    ...plan, peers: peers - 1, clocks: clocks.filter((_, at) => at + 1 !== gone), faults,
+    ...plan, peers: peers - 1, clocks: clocks.filter((_, at) => at + 1 !== gone), faults, ...plan.workers !== undefined && { workers },
     ...core === undefined ? {} : { core: without(core, gone) as readonly number[] },
   };
 }

@@ -42,7 +42,7 @@ function cutOff({ machines, network }: World, id: PeerId): void {
 function outside({ machines }: World, drawn: readonly number[]): Machine[] {
   const core = new Set(drawn), voters = votersOf(machines);
   const members = new Set(machines.flatMap(({ life }) => life?.peer.log().members.map(({ id }) => id) ?? []));
-  for (const { id, number } of machines) if (!members.has(id)) core.add(number);
+  for (const { id, number, isWorker, blank } of machines) if (isWorker ? blank : !members.has(id)) core.add(number);
   const enough = (): boolean => voters.every((set) => {
     const there = set.filter((id) =>
       machines.some((each) => each.id === id && core.has(each.number) && isSound(each)));

@@ -11,6 +11,7 @@ import { createRandom, hash32 } from '../../cluster/random.ts';
 import { empty, leaderOf } from './losing.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
+import { workerById } from '../../cluster/state/workers.ts';
 
 const askEveryMs = 3_000, lookEveryMs = 250;
 
@@ -73,7 +74,8 @@ export function keepNameFree(world: World, former: Machine, newcomer: Machine): 
   const again = (): void => keepNameFree(world, former, newcomer);
   heap.at(heap.nowMs() + askEveryMs, () => {
     if (newcomer.life?.member === true || newcomer.replaced || newcomer.lost) return;
-    if (membersNow(world)?.some(({ id }) => id === former.id) !== true) return again();
+    const isWorker = workerById(world.checker.history.state, former.id) !== null;
+    if (!isWorker && membersNow(world)?.some(({ id }) => id === former.id) !== true) return again();
     world.crash(number);
     newcomer.holds += 1;
     takeOut(world, former);
@@ -89,7 +91,7 @@ export function keepNameFree(world: World, former: Machine, newcomer: Machine): 
 /** A leader knows no such member, and the committed state has no Node of it. */
 function isOut(world: World, { id, name }: Machine): boolean {
   const members = membersNow(world);
-  return members !== undefined && !members.some((member) => member.id === id)
+  return members !== undefined && !members.some((member) => member.id === id) && workerById(world.checker.history.state, id) === null
     && get(world.checker.history.state, objectKey(resources.nodes, '', name)) === null;
 }
 

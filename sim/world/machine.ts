@@ -318,10 +318,8 @@ export function boot(world: MachineWorld, machine: Machine): void {
     peer: undefined as unknown as Peer,
   } satisfies Life as { -readonly [K in keyof Life]: Life[K] };
   const calls = fused(ports, machine.fuse), door = (): string => world.doorOf(machine);
-  const config = {
-    ...withWorkers(withSetup(configOf(machine, plan, door), plan, number), plan, machine, recovery, door),
-    ...world.nodes?.[number - 1]?.config,
-  };
+  const given = { ...withSetup(configOf(machine, plan, door), plan, number), ...world.nodes?.[number - 1]?.config };
+  const config = withWorkers(given, plan, machine, recovery, door);
   life.peer = (isWorker ? createWorker : createPeer)(calls, config, found, (event) => follow(world, machine, life, event));
   machine.life = life;
   world.witness?.started(number);

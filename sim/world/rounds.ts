@@ -33,7 +33,7 @@ export function startRounds(world: World): void {
     }
     if (!converged && now - quietSinceMs >= withinMs) {
       converged = true;
-      gossip.converged(machines.map(expected));
+      gossip.converged(machines.filter(({ isWorker }) => !isWorker).map(expected));
     }
     heap.at(now + everyMs, round);
   }

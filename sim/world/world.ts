@@ -162,6 +162,9 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     return found;
   }
 
+  /** A worker has no API, so its users turn to a member. */
+  const apiOf = (number: number): Machine => machine(machine(number).isWorker ? number % (plan.peers - (plan.workers ?? 0)) + 1 : number);
+
   function deliver(to: Machine, run: number, event: PeerEvent): void {
     const { life } = to;
     if (life === null || life.run !== run || violation !== null) return;
@@ -276,7 +279,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
       const seed = hash32(plan.seed, number, life.run, events);
       for (const event of shuffled(life.held.splice(0), seed)) deliver(one, life.run, event);
     },
-    request: (number, request, ears) => send(heap, machine(number), request, ears),
+    request: (number, request, ears) => send(heap, apiOf(number), request, ears),
     run(untilMs) { while (violation === null && heap.step(untilMs)); },
     violation: () => violation,
     events: () => events,

@@ -25,8 +25,8 @@ export function workload(node, volumes = []) {
 }
 
 /** `prepare` runs once the cluster has formed. Peer 1 leads. */
-export function cluster({ peers = 3, seed = 1, prepare = () => {} } = {}) {
-  const scene = createScene(calmPlan(seed, peers)), { world } = scene;
+export function cluster({ peers = 3, workers, seed = 1, prepare = () => {} } = {}) {
+  const scene = createScene(calmPlan(seed, peers, workers === undefined ? {} : { workers })), { world } = scene;
   const state = () => world.checker.history.state;
   const record = () => list(state(), volumeRecords)[0];
   const health = () => record() && volumeHealth(state(), record()).health;

@@ -9,6 +9,8 @@ import type { NodeDns } from '../../../cluster/ports/dns.ts';
 import { lowerBound } from '../../../cluster/state/order.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../services.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import { isWorkerNode } from '../../../cluster/objects/workers.ts';
 
 /** Null if the peer has no DNS port. */
 export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>): NodeDns | null {
@@ -23,7 +25,7 @@ export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>)
 }
 
 /**
- * The standby is the next ready node on the pod network by name, so each node stands by for about one other.
+ * The standby is the next ready member on the pod network by name, so without workers each node stands by for about one other.
  * `at` is the position of the node that serves at `own`.
  */
 export function withStandby(
@@ -31,13 +33,18 @@ export function withStandby(
 ): readonly string[] {
   if (at < 0) return [own];
   let unready: string | null = null;
-  for (let step = 1; step < nodes.length; step += 1) {
-    const node = nodes[(at + step) % nodes.length] as Node, standby = serverOf(node);
+  // A worker knows no other node's pods, so it can't apply their egress policies to their queries.
+  const members = membersAmong(nodes), { name } = (nodes[at] as Node).metadata;
+  const first = lowerBound(members, ({ metadata }) => (metadata.name <= name ? -1 : 1));
+  for (let step = 0; step < members.length; step += 1) {
+    const node = members[(first + step) % members.length] as Node, standby = node === nodes[at] ? null : serverOf(node);
     if (standby !== null && isReadyNode(node)) return [own, standby];
     unready ??= standby;
   }
   return unready === null ? [own] : [own, unready];
 }
+
+const membersAmong = memoize((nodes: readonly Node[]) => nodes.filter((node) => !isWorkerNode(node)));
 
 /** The address of a node's DNS server on the pod network. */
 export function serverOf(node: Node): string | null {

@@ -14,6 +14,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
+import { workerTokenIn } from '../../../cluster/workers/tokens.ts';
 
 export const keyRotationController: ControllerDefinition = {
   name: 'key-rotation',
@@ -48,7 +49,7 @@ function begin(state: State, expiresAtMs: number, { nowWallMs, newUid }: Reconci
 function end(state: State, { frontProxy }: Rotation, { newUid, nowWallMs }: ReconcileContext): Reconciliation {
   // Whoever held the old keys could read the join tokens, and a join token leads to the new keys.
   const revocations = list<Secret>(state, resources.secrets, 'kube-system')
-    .filter((secret) => tokenFromSecret(secret) !== null).map((secret) => deleteOp(resources.secrets, secret));
+    .filter((secret) => (tokenFromSecret(secret) ?? workerTokenIn(secret)) !== null).map((secret) => deleteOp(resources.secrets, secret));
   const ops = revocations.slice(0, certificateLimits.tokenRevocationsMax);
   if (ops.length < revocations.length) return { steps: [{ ops }], requeueAfterMs: 0 };
   const proxy = get<Secret>(state, trustSecretKey);

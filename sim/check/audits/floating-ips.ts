@@ -42,7 +42,7 @@ const settingsIn = (view: View): Readonly<Record<string, string | undefined>> =>
 function nodesFor(view: View, live: readonly SimNode[], service: Service | null): readonly Node[] {
   return view.list<Node>(resources.nodes).filter((node) => live.some(({ name }) => name === nameOf(node))
     && node.status?.addresses?.some(({ address }) => address.startsWith('10.0.'))
-    && (service === null || node.metadata.labels?.[excludeLabel] === undefined));
+    && node.metadata.labels?.[service === null ? 'shoal.dev/worker' : excludeLabel] === undefined);
 }
 
 function wrongService(view: View, live: readonly SimNode[], service: Service, all: readonly Service[], range: string): string | null {

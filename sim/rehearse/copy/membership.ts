@@ -8,7 +8,7 @@ import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { peerIdAnnotation, taintUnschedulable } from '../../../actors/leader/node/lifecycle.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
-import { capacityOf, zoneLabel } from '../../scenario/nodes.ts';
+import { capacityOf, membersOf, zoneLabel } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { isStaticPod } from './owners.ts';
 
@@ -35,7 +35,8 @@ export function describeNode({ metadata: { name, labels = {} }, spec, status }: 
 }
 
 /** The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. */
-export function spreadVoters(nodes: readonly ScenarioNode[]): string[] {
+export function spreadVoters(all: readonly ScenarioNode[]): string[] {
+  const nodes = membersOf(all);
   const domains = new Map(nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]));
   let candidates = nodes.map(({ name }) => ({ id: peerId(name) }) as LogMember);
   const voters: LogMember[] = [];

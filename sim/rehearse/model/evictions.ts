@@ -13,6 +13,8 @@ import type { ScenarioNode } from '../../scenario/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
 import { kubernetesDefaults, modelLimits } from './limits.ts';
 import type { Member } from './model.ts';
+import { workerLimits } from '../../../cluster/limits/workers.ts';
+import { isWorker } from '../../scenario/nodes.ts';
 
 export interface Outage {
   readonly hasQuorum: boolean;
@@ -34,6 +36,12 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage 
   const gossipSeconds = modelLimits.suspicionSeconds + Math.min(
     limits.nodeUnreachableAfterSuspectMs / 1000, gossipLimits.suspicionMultiplier * Math.max(0.7, Math.log10(nodes.length + 1)));
   let detectedAt = timings.nodeGraceSeconds === 0 ? gossipSeconds : timings.nodeGraceSeconds + (isShoal ? modelLimits.suspicionSeconds : 0);
+  const lost = nodes.filter(({ name }) => failed.includes(name));
+  if (isShoal && lost.some(isWorker)) {
+    // A worker that fails together with its member is taken to be looking for another.
+    const graceMs = lost.every(isWorker) ? workerLimits.lostGraceMs : workerLimits.reportSilenceMs + workerLimits.moveGraceMs;
+    detectedAt = graceMs / 1000 + (timings.nodeGraceSeconds || workerLimits.suspectMs / 1000);
+  }
   // Any of the control plane's nodes may run the leading controller manager, and its successor starts the grace anew.
   if (losesLeader && !isShoal) detectedAt += kubernetesDefaults.leaderLeaseSeconds;
   const delays = (isShoal ? shoalDelays : kubernetesDelays)(snapshot, failed, dead);
