@@ -11,6 +11,7 @@ import { levelOf, upgradeModeOf } from '../../cluster/state/level.ts';
 import { releaseOf } from '../core/core.ts';
 import type { Core } from '../core/core.ts';
 import { nextLevel, supportsNextLevel } from '../replication/upgrade-status.ts';
+import { workersIn } from '../../cluster/state/workers.ts';
 
 export type LevelMessage = Extract<PeerMessage, { kind: 'level-ask' | 'level-reply' }>;
 
@@ -37,7 +38,8 @@ export function createActivation(core: Core, send: (to: PeerId, message: LevelMe
 
   function isReady(members: readonly LogMember[]): boolean {
     return levelOf(core.state) < maxLevel && upgradeModeOf(core.state) !== 'hold'
-      && members.every(({ name }) => supportsNextLevel(core.state, name));
+      && members.every(({ name }) => supportsNextLevel(core.state, name))
+      && workersIn(core.state).every(({ metadata }) => supportsNextLevel(core.state, metadata.name));
   }
 
   function openPoll(): Poll | null {
@@ -55,7 +57,7 @@ export function createActivation(core: Core, send: (to: PeerId, message: LevelMe
       if (upgradeModeOf(core.state) === 'auto' && core.now() - readySinceMs < delayMs) return;
       poll = openPoll() ?? {
         id: core.random.u32(),
-        level: Math.min(maxLevel, nextLevel(core.state, members)),
+        level: Math.min(maxLevel, nextLevel(core.state, [...members, ...workersIn(core.state).map(({ metadata }) => metadata)])),
         untilMs: core.now() + upgradeLimits.confirmationMs,
         confirmed: new Set([core.self]),
       };

@@ -41,7 +41,7 @@ export function problemsOf(
   ];
 }
 
-function ofMember(state: State, member: MemberStatus, livenessOf: LivenessOf): Problem | null {
+export function ofMember(state: State, member: Pick<MemberStatus, 'id' | 'name' | 'liveness' | 'voter' | 'keepsUp'>, livenessOf: LivenessOf): Problem | null {
   const { name, liveness } = member;
   const { beat } = livenessOf(member.id);
   if (nodeOf(state, name) === null && (liveness === 'dead' || beat?.ready === true)) {

@@ -81,7 +81,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const ended: Serving['ended'] = (id, code) => serving.ended(id, code);
   const observer = { state: () => core.state, liveness: dependencies.liveness ?? replication.gossip.liveness, isStale: () => phase() !== 'running' };
   const status = (): PeerStatus =>
-    withFloatingIps(withPathProblems(withWorkers(replication.status(phase()), core, worker), core.state, dependencies.paths?.report()), observer);
+    withFloatingIps(withPathProblems(withWorkers(replication.status(phase()), core, worker, observer.liveness), core.state, dependencies.paths?.report()), observer);
 
   const streams = createLogStreams(core, {
     send, lives, ended, container: (logs) => kubelet.container(logs.podUid, logs.container, logs.previous),

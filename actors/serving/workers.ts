@@ -15,14 +15,17 @@ import { workerNamed, workersIn } from '../../cluster/state/workers.ts';
 import { limits } from '../../cluster/limits.ts';
 import type { Core } from '../core/core.ts';
 import { nodeOf } from '../replication/member-nodes.ts';
-import type { PeerStatus } from '../replication/status.ts';
+import type { LivenessOf, PeerStatus } from '../replication/status.ts';
 import type { SubmitOutcome } from '../services.ts';
+import { workerLimits } from '../../cluster/limits/workers.ts';
+import { ofMember } from '../replication/problems.ts';
+import { upgradeStatus } from '../replication/upgrade-status.ts';
 
 /** Undefined for a peer that is no worker. */
 export type WorkerLookup = (peer: PeerId) =>
   { readonly status: Liveness; readonly readiness: Readiness | null; readonly servedBy: PeerId | null } | undefined;
 
-export function withWorkers(status: PeerStatus, core: Core, lookup: WorkerLookup): PeerStatus {
+export function withWorkers(status: PeerStatus, core: Core, lookup: WorkerLookup, livenessOf: LivenessOf): PeerStatus {
   const records = workersIn(core.state);
   if (records.length === 0) return status;
   const names = new Map(status.members.map(({ id, name }) => [id, name]));
@@ -33,7 +36,14 @@ export function withWorkers(status: PeerStatus, core: Core, lookup: WorkerLookup
       promoting: promotion !== undefined, version: release?.version, maxLevel: release?.maxLevel,
     };
   });
-  return { ...status, workers };
+  const found = workers.flatMap((worker) => ofMember(core.state, { ...worker, voter: false, keepsUp: true }, livenessOf) ?? [])
+    .map((problem) => ({ ...problem, message: problem.message.replace('is still a member', 'is still a worker') }));
+  const [unnamed] = found.slice(workerLimits.problemsListedMax), more = found.length - workerLimits.problemsListedMax;
+  const rest = unnamed === undefined ? [] : [{ ...unnamed, message: `${more} more workers have problems. See \`kubectl get nodes\`.` }];
+  return {
+    ...status, workers, problems: [...status.problems, ...found.slice(0, workerLimits.problemsListedMax), ...rest],
+    upgrade: upgradeStatus(core.state, [...status.members, ...workers.map(({ name }) => ({ name, liveness: 'alive' as const }))]),
+  };
 }
 
 export interface PromotionHooks {

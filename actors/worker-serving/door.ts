@@ -43,14 +43,15 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
   });
   const send = (to: PeerId, message: DoorMessage): void => core.ports.network.sendJoin(to, encodeWorkerMessage(message));
   const answer = (to: PeerId, message: JoinMessage): void => send(to, { type: 'handshake', frame: encodeMessage({ kind: 'join', message }) });
-  let waiting = 0;
+  /** One place each, so that a stranger can't crowd the workers out. */
+  const waiting = new Set<PeerId>();
 
   /** Calls `proceed` once this peer knows all that was committed when the worker spoke. */
-  function whenFresh(proceed: () => void, decline: (reason: string) => void): void {
-    if (waiting >= workerLimits.attachingMax) return decline('too many workers are connecting to this member');
-    waiting += 1;
+  function whenFresh(peer: PeerId, proceed: () => void, decline: (reason: string) => void): void {
+    if (waiting.has(peer) || waiting.size >= workerLimits.attachingMax) return decline('too many workers are connecting to this member');
+    waiting.add(peer);
     cluster.fresh((fresh) => {
-      waiting -= 1;
+      waiting.delete(peer);
       if (fresh && cluster.isCurrent()) proceed();
       else decline(fresh ? 'the member has not caught up' : 'the cluster has no leader right now');
     });
@@ -59,8 +60,8 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
   function step(event: DoorEvent): void {
     for (const effect of stepDoor(door, event, core.now(), core.ports.clock.wallMs(), core.random)) {
       if (effect.type === 'send') answer(effect.to, effect.message);
-      else if (effect.type === 'admit') whenFresh(() => admit(effect), (reason) => refuse(effect.peer, reason, true));
-      else whenFresh(() => greet(effect.from, effect.message), (reason) => answer(effect.from, { type: 'refused', reason, retry: true }));
+      else if (effect.type === 'admit') whenFresh(effect.peer, () => admit(effect), (reason) => refuse(effect.peer, reason, true));
+      else whenFresh(effect.from, () => greet(effect.from, effect.message), (reason) => answer(effect.from, { type: 'refused', reason, retry: true }));
     }
   }
 
@@ -118,7 +119,8 @@ export function createWorkerDoor(core: Core, cluster: Cluster, hooks: DoorHooks)
 
   return (from, message) => {
     if (message.type === 'attach') {
-      return whenFresh(() => attach(from, message), (reason) => send(from, { type: 'declined', session: message.session, reason }));
+      if (waiting.has(from)) return;
+      return whenFresh(from, () => attach(from, message), (reason) => send(from, { type: 'declined', session: message.session, reason }));
     }
     const inner = message.type === 'handshake' ? decodeMessage(message.frame) : null;
     if (inner === null || isRefusal(inner) || inner.kind !== 'join') return core.trace('wire', 'refused', { from, why: 'not a join' });

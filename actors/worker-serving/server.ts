@@ -130,7 +130,7 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
   function fromWorker(worker: PeerId, message: WorkerMessage): boolean {
     if (sessions?.has(worker) !== true) return false;
     if (message.type === 'heartbeat' || message.type === 'ack' || message.type === 'request') sessions.message(worker, message);
-    else if (message.type !== 'relayed' || answerIn(message.frame) === null) return false;
+    else if (message.type !== 'relayed' || !sessions.mayAnswer(worker, message.peer) || answerIn(message.frame) === null) return false;
     else if (message.peer === core.self) deliver(worker, message.frame);
     else if (cluster.isMember(message.peer)) sendToMember(message.peer, { type: 'from-worker', worker, frame: message.frame });
     return true;
@@ -148,7 +148,7 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
 
   function toWorker(from: PeerId, worker: PeerId, frame: Uint8Array): void {
     const message = core.once.frame(frame, () => decodeMessage(frame));
-    if (sessions?.has(worker) === true && !isRefusal(message) && passesToWorker(message)) sessions.send(worker, { type: 'relayed', peer: from, frame });
+    if (!isRefusal(message) && passesToWorker(message)) sessions?.relay(from, worker, frame);
   }
 
   function fromMember(from: PeerId, message: WorkerMessage): boolean {

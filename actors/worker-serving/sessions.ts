@@ -29,7 +29,9 @@ export interface Sessions {
   attach(worker: PeerId, request: Attach): void;
   has(worker: PeerId): boolean;
   message(from: PeerId, message: Exclude<FromWorker, { type: 'relayed' }>): void;
-  send(worker: PeerId, message: ToWorker): void;
+  /** Passes on a member's frame. */
+  relay(from: PeerId, worker: PeerId, frame: Uint8Array): void;
+  mayAnswer(worker: PeerId, member: PeerId): boolean;
   /** The state has applied these changes. */
   advance(changes: readonly Change[]): void;
   /** Something that all workers get alike may have changed. */
@@ -54,6 +56,9 @@ interface Session extends Outbox {
   readonly taken: Set<number>;
   oldest: number;
   certifiedMs: number;
+  writes: number;
+  /** The members that have asked it something, and that it may therefore answer. */
+  readonly callers: Set<PeerId>;
 }
 
 export function createSessions(core: Core, cluster: Cluster, health: HealthFeed, claim: (claim: Claim) => void): Sessions {
@@ -146,7 +151,7 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     const record = workerNamed(core.state, session.name), { taken } = session;
     session.oldest = Math.max(session.oldest, oldest);
     for (const known of taken) if (known < session.oldest) taken.delete(known);
-    const isBusy = id >= session.oldest + workerLimits.requestsPerWorkerMax || session.replies.length >= workerLimits.requestsPerWorkerMax
+    const isBusy = id >= session.oldest + workerLimits.requestsPerWorkerMax || session.replies.length + session.writes >= workerLimits.requestsPerWorkerMax
       || writes >= workerLimits.requestsPerMemberMax
       || (asked.what === 'certificate' && core.now() - session.certifiedMs < workerLimits.certificateIntervalMs);
     if (record?.peer !== session.worker || id < session.oldest || taken.has(id) || isBusy) return;
@@ -157,8 +162,10 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
     };
     if (asked.what === 'write') {
       writes += 1;
+      session.writes += 1;
       write(core, cluster, record, asked.command, (outcome) => {
         writes -= 1;
+        session.writes -= 1;
         reply(outcome);
       });
     } else if (asked.what === 'token') {
@@ -172,7 +179,11 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
   }
 
   return {
-    send, end, sharedChanged,
+    end, sharedChanged,
+    relay(from, worker, frame) {
+      if (sessions.get(worker)?.callers.add(from) !== undefined) send(worker, { type: 'relayed', peer: from, frame });
+    },
+    mayAnswer: (worker, member) => sessions.get(worker)?.callers.has(member) === true,
     has: (worker) => sessions.has(worker),
     attach(worker, { session: id, name, cursor, resumes }) {
       const former = sessions.get(worker);
@@ -180,7 +191,7 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
       if (former !== undefined) forget(former);
       const session: Session = {
         worker, id, name, readiness: null, silentMs: 0, crowd: sessions.size, sequence: 0, transfer: null, taken: new Set(), oldest: 0,
-        certifiedMs: -Infinity, sent: null, ownChanged: false, replies: [], tokens: [],
+        certifiedMs: -Infinity, writes: 0, callers: new Set(), sent: null, ownChanged: false, replies: [], tokens: [],
         resumesAt: resumes && cursor.epoch === epochOf(core.state.term) ? cursor.revision : null,
       };
       sessions.set(worker, session);

@@ -35,7 +35,8 @@ export function startTransfer(source: Iterator<UpdateFrame, void>, send: (frame:
       waitedMs += workerLimits.tickMs;
       if (waitedMs > resendAtMs) {
         resendAtMs += Math.min(resendAtMs, workerLimits.resendMsMax);
-        window.forEach((frame) => send(frame));
+        // The worker keeps frames that arrive early, and a slow link must not get the whole window twice.
+        if (window[0] !== undefined) send(window[0]);
       }
       return waitedMs < workerLimits.stalledMs;
     },

@@ -44,7 +44,7 @@ export interface LinkHooks {
 
 export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   let session: Session | null = null, isSynced = false, resumes = true;
-  let crowd = 0, problem = '', wasCutOff = false;
+  let crowd = 0, failures = 0, problem = '', wasCutOff = false;
   const requests = createRequests(core, () => move('a lease renewal took too long'));
   const search = createSearch(core, {
     members: store.members,
@@ -52,7 +52,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
       + Number(get(core.state, objectKey(resources.nodes, '', name))?.metadata.annotations?.['shoal.dev/behind-nat'] !== undefined),
     position: () => ({ cursor: store.cursor(), resumes: resumes && store.cursor().revision > 0 }),
     attached(member, id) {
-      session = startSession(core, member, id, { readiness: hooks.readiness, update, silent: () => move('it stopped answering') });
+      session = startSession(core, member, id, failures, { readiness: hooks.readiness, update, silent: () => move('it stopped answering') });
     },
     removed: hooks.removed,
     failed(reason) { problem = reason; },
@@ -62,6 +62,8 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
 
   function awaitMember(spreadMs: number): void {
     core.arm('link/cut-off', workerLimits.cutOffMs + 2 * spreadMs, () => {
+      // A large first update takes a while.
+      if (session !== null && !store.isLoaded()) return awaitMember(spreadMs);
       wasCutOff = true;
       core.trace('workers', 'cut-off', { reason: problem || 'no member answers' });
       hooks.cutOff();
@@ -72,6 +74,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     if (session === null) return;
     const { member } = session, wasSynced = isSynced;
     crowd = session.crowd() ?? crowd;
+    failures = wasSynced ? 0 : failures + 1;
     session.end();
     [session, isSynced] = [null, false];
     requests.use(null);

@@ -32,6 +32,8 @@ interface Pending {
 export function createRequests(core: Core, slow: () => void): Requests {
   const pending = new Map<number, Pending>();
   let session: Session | null = null, last = 0;
+  /** It doubles with each move. If the whole cluster is slow, no renewal would otherwise get its answer. */
+  let patienceMs: number = workerLimits.renewalPatienceMs;
 
   function transmit(): void {
     const [oldest = 0] = pending.keys(), nowMs = core.now();
@@ -48,7 +50,10 @@ export function createRequests(core: Core, slow: () => void): Requests {
   function tick(): void {
     const nowMs = core.now();
     for (const [id, { deadlineMs, wasSent }] of pending) if (nowMs >= deadlineMs) finish(id, wasSent ? 'unanswered' : 'unsent');
-    if (pending.values().some(({ isUrgent, sent }) => isUrgent && sent !== null && nowMs - sent.firstMs >= workerLimits.renewalPatienceMs)) slow();
+    if (pending.values().some(({ isUrgent, sent }) => isUrgent && sent !== null && nowMs - sent.firstMs >= patienceMs)) {
+      patienceMs = Math.min(2 * patienceMs, limits.commandTimeoutMs);
+      slow();
+    }
     transmit();
     if (pending.size > 0) core.arm('requests', workerLimits.tickMs, tick);
   }
@@ -70,6 +75,8 @@ export function createRequests(core: Core, slow: () => void): Requests {
       transmit();
     },
     replied({ id, result }) {
+      const { isUrgent, sent } = pending.get(id) ?? {};
+      if (isUrgent && sent && core.now() - sent.firstMs < workerLimits.renewalPatienceMs) patienceMs = workerLimits.renewalPatienceMs;
       finish(id, result);
       transmit();
     },

@@ -25,7 +25,8 @@ export interface SessionHooks {
   silent(): void;
 }
 
-export function startSession(core: Core, member: PeerId, id: string, hooks: SessionHooks): Session {
+/** `failures`: how many sessions in a row ended before their first update. */
+export function startSession(core: Core, member: PeerId, id: string, failures: number, hooks: SessionHooks): Session {
   const send = (message: FromWorker): void => core.ports.network.workers?.send(member, encodeWorkerMessage(message));
   let frames: UpdateFrame[] = [], received = 0, applied = 0;
   let crowd: number | null = null, told: Readiness | null = null;
@@ -38,9 +39,10 @@ export function startSession(core: Core, member: PeerId, id: string, hooks: Sess
   }
 
   function beat(): void {
-    const patienceMs = workerLimits.patienceMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
+    const ownMs = Math.min(workerLimits.patienceMsMax, workerLimits.patienceMs * 2 ** (applied === 0 ? failures : 0));
+    const patienceMs = ownMs + (crowd ?? 0) * workerLimits.patienceMsPerWorker;
     if (waitedMs !== null && waitedMs >= patienceMs) return hooks.silent();
-    const pauseMs = patienceMs * workerLimits.resendMs / workerLimits.patienceMs;
+    const pauseMs = Math.min(workerLimits.heartbeatMs, patienceMs * workerLimits.resendMs / workerLimits.patienceMs);
     told = readiness();
     waitedMs ??= 0;
     send({ type: 'heartbeat', session: id, ...told });

@@ -5,6 +5,8 @@ export const workerLimits = {
   workersMax: 8_192,
   /** Members that a worker is told of, voters first. */
   membersKnownMax: 64,
+  /** Workers whose problems `shoal status` describes one by one. */
+  problemsListedMax: 10,
 
   heartbeatMs: 2_000,
   /** A longer reason for not being ready is cut, so that the reasons of all workers fit one frame. */
@@ -15,6 +17,8 @@ export const workerLimits = {
   /** A worker moves when its member leaves a heartbeat unanswered for this long. A busy member asks for more. */
   patienceMs: 2_500,
   patienceMsPerWorker: 3,
+  /** The patience doubles up to this while sessions end before their first update is through, as on a slow link. */
+  patienceMsMax: 30_000,
   /** A worker moves when a fenced pod's lease renewal takes this long, which leaves the lease time for another try. */
   renewalPatienceMs: 1_500,
   /** Workers that lose their member spread their next dial over this long for each of them: about one TLS handshake. */
@@ -36,7 +40,7 @@ export const workerLimits = {
   /** Updates that a member composes in one event. */
   updatesPerEvent: 64,
   /** Objects are sent in chunks of about this size, and this many frames ahead of the acknowledgement. */
-  chunkBytes: 256 * 1024,
+  chunkBytes: 64 * 1024,
   windowFrames: 4,
   /** A worker that acknowledges nothing for this long is dropped. */
   stalledMs: 30_000,

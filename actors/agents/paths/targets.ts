@@ -1,6 +1,6 @@
 // Whom a node probes, and which pods it connects to when the probes fail.
 
-import { peerId } from '../../../cluster/ids.ts';
+import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { internalAddress, owningPeer, podSubnet, probeAddress, runsProcesses } from '../../../cluster/objects/node-network.ts';
@@ -9,9 +9,11 @@ import { reportOf } from '../../../cluster/objects/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/path-report.ts';
 import type { EndpointSlice, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ConnectGroup, PathTarget } from '../../../cluster/ports/paths.ts';
-import { list, podsOnNode } from '../../../cluster/state/query.ts';
+import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { createPolicyCompiler } from '../podnetwork/policy.ts';
+import { contains } from '../../../cluster/objects/ipv4.ts';
+import { networkPolicies } from '../../../cluster/objects/network-policy.ts';
 
 /** A node that sends and answers probes. */
 export interface Prober extends PathTarget {
@@ -81,4 +83,16 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
     }
   }
   return [...found.values()];
+}
+
+/** The same for a worker, which knows other nodes' pods only as endpoints. It leaves out namespaces that have policies. */
+export function endpointsToTry(state: State, target: PathTarget): ConnectGroup['pods'] {
+  if (target.onHost) return podsToTry(state, target);
+  const node = get<Node>(state, objectKey(resources.nodes, '', target.node)), subnet = node && podSubnet(node);
+  return list<EndpointSlice>(state, resources.endpointSlices).values().flatMap(({ metadata, endpoints = [], ports = [] }) => {
+    const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
+    if (subnet === null || port === undefined || list(state, networkPolicies, metadata.namespace).length > 0) return [];
+    return endpoints.flatMap(({ addresses: [ip = ''], conditions, nodeName }) =>
+      (nodeName === target.node && conditions?.ready !== false && contains(subnet, ip) ? { ip, port } : []));
+  }).take(pathLimits.podsToTryMax).toArray();
 }

@@ -6,7 +6,7 @@ import { describePaths } from '../../../cluster/objects/path-report.ts';
 import type { BrokenPath } from '../../../cluster/objects/path-report.ts';
 import type { PathsPort, PathTarget } from '../../../cluster/ports/paths.ts';
 import type { HostServices, PeerServices } from '../../services.ts';
-import { batchOf, podsToTry, probersIn } from './targets.ts';
+import { batchOf, endpointsToTry, podsToTry, probersIn } from './targets.ts';
 import type { Prober } from './targets.ts';
 import { afterProbe, afterTest, needsTest } from './verdict.ts';
 import type { Path } from './verdict.ts';
@@ -57,7 +57,7 @@ export function createPathTracker(
     };
     const due = batchOf(failing().filter(isDue), round);
     if (due.length === 0) return;
-    const groups = due.map((prober) => ({ target: targetOf(prober), pods: podsToTry(services.state(), prober) }));
+    const groups = due.map((prober) => ({ target: targetOf(prober), pods: (services.self.isWorker ? endpointsToTry : podsToTry)(services.state(), prober) }));
     isTesting = true;
     port.connect(host.expect('paths', pathLimits.callTimeoutMs, (reply) => {
       isTesting = false;

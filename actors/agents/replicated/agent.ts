@@ -2,7 +2,7 @@
 // replicated claims it asks the engine once for leftovers, and writes nothing.
 
 import { splitKey } from '../../../cluster/ids.ts';
-import { volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
+import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
@@ -51,7 +51,9 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
   function reviewUse(claims: readonly PersistentVolumeClaim[]): void {
     const state = services.state();
     if (capacity !== null || levelOf(state) < featureLevels.nodeHealth) return;
-    if (state.objects.count(volumeRecords) === 0 && !claims.some((claim) => isReplicatedClaim(state, claim))) return;
+    // A worker sees no other node's claims, but it sees that the others report their space.
+    const isInUse = state.objects.count(volumeRecords) > 0 || (services.self.isWorker === true && state.objects.count(storageNodes) > 0);
+    if (!isInUse && !claims.some((claim) => isReplicatedClaim(state, claim))) return;
     capacity = createCapacityReporter(services);
     capacity.measure();
   }
@@ -65,6 +67,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
         const { resource, name } = splitKey(key);
         if (resource === storage.claims) reviewUse([object as PersistentVolumeClaim]);
         else if (resource === storage.classes) reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
+        else if (resource === storageNodes) reviewUse([]);
         else if (resource === volumeRecords) {
           reviewUse([]);
           if (workers.has(name) || involves(recordOf(services.state(), name), node)) wake(name);

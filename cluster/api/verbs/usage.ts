@@ -95,9 +95,10 @@ function nodeItems(
 
 function podItems(pods: readonly Pod[], found: UsageFound, nowWallMs: number): readonly PodMetrics[] {
   const byUid = new Map<string, { readonly usage: NodeUsage; readonly pod: PodUsage }>();
-  for (const usage of found.values()) for (const pod of usage.pods) byUid.set(pod.uid, { usage, pod });
-  return pods.flatMap(({ metadata }) => {
-    const figures = byUid.get(metadata.uid);
+  // A worker is believed only about its own pods.
+  for (const [node, usage] of found) for (const pod of usage.pods) byUid.set(`${node} ${pod.uid}`, { usage, pod });
+  return pods.flatMap(({ metadata, spec }) => {
+    const figures = byUid.get(`${spec.nodeName} ${metadata.uid}`);
     return figures === undefined ? [] : [{
       kind: 'PodMetrics', ...common(metadata, figures.usage, nowWallMs),
       containers: figures.pod.containers.map((each) => ({ name: each.name, usage: amounts(each) })),
