@@ -66,9 +66,9 @@ function together(own: Contents, shared: Contents): Contents['objects'] {
   return ownPods.reduce((objects, pod) => objects.with(keyOf(resources.pods, pod), pod), shared.objects).beneath(own.objects);
 }
 
-/** The shared pods name no node. They matter only to the policies that select them. */
+/** The shared pods name no node, and matter only to policies. Never `nobody`: a worker gets only what some agent needs. */
 function sharedConcerns({ changes, concerns }: Changed): Concerns {
-  return changes.some(({ key }) => key.startsWith(`${resources.pods}/`)) ? { ...concerns, networkPolicies: true } : concerns;
+  return { ...concerns, ...changes.some(({ key }) => key.startsWith(`${resources.pods}/`)) && { networkPolicies: true } };
 }
 
 function applyLines(

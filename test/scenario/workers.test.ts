@@ -179,7 +179,8 @@ test("workers hold load balancer addresses, but never the API's", () => {
 });
 
 test('a database on a worker outlasts its member, and fails over when the worker is cut off', () => {
-  const scene = database({ peers: 5, workers: 2, node: 4 }), before = scene.running();
+  const cordon = (scene, unschedulable) => [1, 2, 3].forEach((member) => scene.call(1, 'PATCH', `/api/v1/nodes/peer-${member}`, { spec: { unschedulable } }));
+  const scene = database({ peers: 6, workers: 3, node: 4, prepare: (formed) => cordon(formed, true) }), before = scene.running();
   const member = Number(scene.world.machine(4).life.peer.status().servedBy.at(-1));
   assert.is(scene.record().attachment.node, 'peer-4');
   scene.strike({ kind: 'pause', peer: member, forMs: 20_000 });
@@ -187,7 +188,7 @@ test('a database on a worker outlasts its member, and fails over when the worker
   scene.healthy(60_000);
   scene.writes();
   assert.equal(scene.running(), before);
-  scene.strike({ kind: 'partition', a: [4], b: others(4), direction: 'both', forMs: 40_000 });
+  scene.strike({ kind: 'partition', a: [4], b: [...others(4), 6], direction: 'both', forMs: 40_000 });
   scene.until('a new mount', () => scene.record().attachment?.node !== 'peer-4' && scene.record().attachment?.report?.state === 'mounted', 20_000);
   scene.writes();
 });
