@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { updateOp } from '../../cluster/objects/objects.ts';
 import { workerNamed } from '../../cluster/state/workers.ts';
+import { withoutManagers } from '../../cluster/workers/own-set.ts';
 import { checkWrite } from '../../cluster/workers/writes.ts';
 import { core, csiCluster, driver, storageApi } from './csi.ts';
 
@@ -67,11 +68,11 @@ test("a worker may write only its own CSINode, and only the status of its own po
   scene.ready('a');
   const { state } = scene.world.checker.history, [claim] = scene.all('core/persistentvolumeclaims'), [, csiNode] = scene.all('storage.k8s.io/csinodes');
   const verdicts = (resource, object, change) => ['peer-2', 'peer-3']
-    .map((node) => checkWrite(state, workerNamed(state, node), updateOp(resource, object, { ...object, ...change })).reason ?? 'allowed');
+    .map((node) => checkWrite(state, workerNamed(state, node), updateOp(resource, object, { ...withoutManagers(object), ...change })).reason ?? 'allowed');
   assert.equal(verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, capacity: { storage: '2Gi' } } }), ['allowed', 'Forbidden']);
   assert.equal(verdicts('core/persistentvolumeclaims', claim, { status: { ...claim.status, phase: 'Lost' } }), ['Forbidden', 'Forbidden']);
   assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { spec: { drivers: [] } }), ['allowed', 'Forbidden']);
-  assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { metadata: { ...csiNode.metadata, ownerReferences: [] } }), ['Forbidden', 'Forbidden']);
+  assert.equal(verdicts('storage.k8s.io/csinodes', csiNode, { metadata: { ...withoutManagers(csiNode).metadata, ownerReferences: [] } }), ['Forbidden', 'Forbidden']);
 });
 
 test('an inline volume is published without staging or attaching, and again if the driver asks', () => {
