@@ -2,6 +2,7 @@
 // `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
 // administrators (`system:masters`) alone.
 
+import { workerOf } from '../../cluster/api/access/workers.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { failure } from '../../cluster/protocol/status.ts';
 import type { ApiRequest, ApiResponse } from '../../cluster/protocol/request.ts';
@@ -108,8 +109,12 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
 
   return (request, respond) => {
     if (!request.path.startsWith('/shoal/v1/')) return false;
-    // These paths are the cluster administrator's alone, whatever roles there are.
-    if (!request.user.groups.includes('system:masters')) {
+    const worker = request.path === '/shoal/v1/leave' && request.method === 'POST' ? workerOf(request.user) : null;
+    // These paths are the cluster administrator's alone, whatever roles there are. A worker may only remove itself.
+    if (worker !== null && (nameIn(request.body) === '' || nameIn(request.body) === worker) && workerNamed(core.state, worker) !== null) {
+      if (objectIn(request.body)?.['force'] === true) respond(failure(403, 'Forbidden', 'only an administrator may pass --force; run this on a member'));
+      else answerLeave(worker, false, respond);
+    } else if (!request.user.groups.includes('system:masters')) {
       respond(failure(403, 'Forbidden', `forbidden: User ${JSON.stringify(request.user.name)} cannot `
         + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));
     } else if (request.path === '/shoal/v1/status' && request.method === 'GET') {

@@ -1,9 +1,9 @@
 // Fetches a kubelet's metrics and statistics from the peer that runs it, and answers such requests from other peers.
 
+import { pageResponse } from '../../cluster/api/verbs/kubelet-pages.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { kubeletPageLimits } from '../../cluster/limits/kubelet-pages.ts';
 import type { PeerMessage } from '../../cluster/messages.ts';
-import { metricsType } from '../../cluster/metrics.ts';
 import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import type { PageDone, StatsPages } from '../agents/stats/pages.ts';
 import type { Core } from '../core/core.ts';
@@ -47,10 +47,7 @@ export function createKubeletPages(core: Core, local: StatsPages, lives: (peer: 
   }
 
   return {
-    get: (node, path, respond) => ask(node, path, (status, body) => {
-      const type = status !== 200 ? 'text/plain' : path.startsWith('/stats') ? 'application/json' : metricsType;
-      respond({ status, headers: { 'content-type': type }, body });
-    }),
+    get: (node, path, respond) => ask(node, path, (status, body) => respond(pageResponse(path, status, body))),
     message(from, message) {
       if (message.kind === 'page-ask') return serve(from, message.id, message.path);
       const status = message.status >= 200 && message.status < 600 ? message.status : 502;

@@ -3,7 +3,7 @@
 import { keyRingOf } from '../../cluster/api/access/keys.ts';
 import { isMirror } from '../../cluster/api/access/podreferences.ts';
 import { withOwnership } from '../../cluster/api/internal/ownership.ts';
-import { signPodToken } from '../../cluster/api/verbs/tokenrequest.ts';
+import { signPodToken } from '../../cluster/api/access/token-claims.ts';
 import type { Op, Refusal } from '../../cluster/objects/commands.ts';
 import { accountKey } from '../../cluster/objects/service-account.ts';
 import type { KubeObject, Pod } from '../../cluster/objects/types.ts';

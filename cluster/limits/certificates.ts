@@ -3,6 +3,8 @@
 export const certificateLimits = {
   /** How long a certificate of the cluster's signers holds, unless a shorter time is asked for: a year. */
   certificateSecondsMax: 365 * 24 * 3_600,
+  /** A peer that runs this long gets new certificates. */
+  renewalMs: 30 * 24 * 3_600_000,
   /** Twice what it is backdated by. */
   certificateSecondsMin: 600,
   /** Requests that were decided are kept for an hour, others for a day, as in Kubernetes; looked at … */

@@ -1,8 +1,8 @@
 // Limits on the connections between peers.
 
 export const connectionLimits = {
-  /** Open connections. Every member may talk to the leader: 1,000 members with 4 each, plus peers that join. */
-  openMax: 4_096,
+  /** Open connections. Every member may talk to the leader: 1,000 members with 4 each, plus 8,192 workers. */
+  openMax: 12_288,
   /** Incoming handshakes in progress. Few enough to leave the event loop free for heartbeats. */
   handshakesMax: 16,
   /** Further handshakes accepted only from voters' hosts, so that a crowd of callers can't delay an election. */

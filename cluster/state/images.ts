@@ -13,7 +13,7 @@ import { blobId, blobsOf, imageKey, imageTags, storedImages, tagKey } from '../o
 import type { ImageBlob, ImageTag, StoredImage } from '../objects/stored-images.ts';
 import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import { hash32, hashText } from '../random.ts';
-import { get, list } from './query.ts';
+import { get, list, podsOnNode } from './query.ts';
 import type { State } from './state.ts';
 import { isWorkerNode } from '../objects/workers.ts';
 
@@ -90,6 +90,10 @@ const podSpecPaths = [
 /** The images of the pods that haven't ended. */
 export function usesByPods(state: State): ImageUse[] {
   return list<Pod>(state, resources.pods).filter((pod) => !isEnded(pod)).flatMap((pod) => usesIn(pod, 'spec'));
+}
+
+export function usesOnNode(state: State, node: string): ImageUse[] {
+  return podsOnNode(state, node).filter((pod) => !isEnded(pod)).flatMap((pod) => usesIn(pod, 'spec'));
 }
 
 export function usesByWorkloads(state: State): ImageUse[] {

@@ -16,7 +16,7 @@ import type { CallBackReply } from '../replication/libp2p/call-back.ts';
 import { findingsOf } from './doctor/finding.ts';
 import type { Finding } from './doctor/finding.ts';
 
-type Joiner = Pick<Settings, 'hostIP' | 'hostIPSource' | 'listen'>;
+type Joiner = Pick<Settings, 'hostIP' | 'hostIPSource' | 'listen' | 'role'>;
 
 export interface CallBack extends CallBackReply {
   /** `seenAs` is one of this machine's addresses. */
@@ -38,7 +38,7 @@ export async function checkReachable(member: string, joiner: Joiner): Promise<Fi
 }
 
 export function judgeCallBack(member: string, joiner: Joiner, callBack: CallBack, hasWireguard = false): Finding | null {
-  const { hostIP, hostIPSource, listen } = joiner;
+  const { hostIP, hostIPSource, listen, role } = joiner;
   const { seenAs, isDirect, isOwn, arrived } = callBack, port = portOf(listen), host = hostOf(listen);
   const ports = `${port}/TCP${hasWireguard ? `, ${wireguardPort}/UDP` : ''} and ${vxlanPort}/UDP`;
   if (!isOwn && seenAs !== hostIP) {
@@ -50,6 +50,8 @@ export function judgeCallBack(member: string, joiner: Joiner, callBack: CallBack
     // A proxy in front of the member hides the caller too, and an address that was given may be routed another way.
     return isDirect && hostIPSource === 'detected' ? fail(message, fix) : warn(message, fix);
   }
+  // No peer ever dials a worker.
+  if (role === 'worker') return null;
   if (arrived) return ok(`${member} can connect to ${seenAs}:${port}`);
   const message = `${member} can't connect to this machine at ${seenAs}:${port}`;
   if (isLoopback(host)) return warn(`${message}, because the peer listens on ${host}`, `pass --listen ${hostIP}:${port}`);
@@ -67,7 +69,7 @@ async function askToCallBack(member: string, listen: string): Promise<CallBack |
   });
   try {
     await once(server.listen(portOf(listen), hostOf(listen)), 'listening');
-    const network = await createNetwork({ privateKey: await generateKeyPair('Ed25519'), listen: [], deliver: () => undefined });
+    const network = await createNetwork({ privateKey: await generateKeyPair('Ed25519'), listen: [], hasFeed: false, deliver: () => undefined });
     const reply = await network.askToCallBack(member, portOf(listen)).finally(() => network.close());
     if (reply === null || isLoopback(reply.seenAs)) return null;
     const timer = setTimeout(call.resolve, limits.dialTimeoutMs, false), arrived = await call.promise;

@@ -4,7 +4,9 @@ import { backupLimits } from '../../cluster/limits/backup.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { localVolumeOf, storage } from '../../cluster/objects/storage.ts';
 import type { PersistentVolume } from '../../cluster/objects/storage.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../cluster/objects/time.ts';
+import { isWorkerNode } from '../../cluster/objects/workers.ts';
 import { mebibytes } from '../../cluster/objects/volume-files.ts';
 import { claimText, withoutCredentials } from '../../cluster/objects/volume-task.ts';
 import type { TaskSummary } from '../../cluster/state/volume-listing.ts';
@@ -122,6 +124,8 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
       table(['CLAIM', 'NODE', 'DIRECTORY'], rows),
     ],
     ...section('A node that joins under its old name gets these back:', ['NODE', 'LABELS', 'TAINTS'], nodeRows(state)),
+    ...section('These nodes were workers. Reset them, and join them with a token from `shoal token create --worker`:', ['NODE'],
+      list(state, resources.nodes).filter(isWorkerNode).map(({ metadata }) => [metadata.name])),
     ...section('These pods ran, but will wait until you create what they need:', ['POD', 'MISSING'],
       obstacles(state).map(({ pod, missing }) => [pod, missing])),
     ...section('These claims were being deleted while a pod used them. A restore keeps them:', ['CLAIM'],

@@ -5,6 +5,7 @@ import { examine } from '../admin/doctor/examine.ts';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { examineFloatingIps } from '../admin/doctor/floating-ips.ts';
 import { checkPaths } from '../admin/doctor/pod-network.ts';
+import { checkWorker } from '../admin/doctor/worker.ts';
 import { checkReachable } from '../admin/reachable.ts';
 import { merged } from './start.ts';
 import type { StartFlags } from './start.ts';
@@ -14,6 +15,7 @@ export async function doctor(member: string | undefined, flags: StartFlags & { r
   // As in `shoal join`, the way to the member decides this node's address.
   const settings = await merged({ ...flags, dir, ...member === undefined ? {} : { peer: [member] } }, null);
   const findings = [...await examine(dir, settings, member), ...await checkPaths(dir)];
+  if (settings.role === 'worker' && settings.membership === 'member') findings.push(await checkWorker(dir, settings.name));
   findings.push(...await examineFloatingIps(dir, settings, member !== undefined));
   // `shoal join` makes this check itself. It needs the peer's port, so it runs after the check of the ports.
   const address = member === undefined ? null : await checkReachable(member, settings);

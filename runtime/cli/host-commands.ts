@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { address } from './arguments.ts';
+import { addTokenFlags } from './token-flags.ts';
 import { servicePaths } from '../admin/service-unit.ts';
 
 export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
@@ -27,11 +28,9 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
   const passedOn = recordArguments(add, peerOptions);
   add.action(async (machines: string[]) => (await import('./add.ts')).add(machines, add.opts(), passedOn));
 
-  const install = peerFlags(program.command('install'))
+  const install = addTokenFlags(peerFlags(program.command('install')))
     .description('run a peer as a systemd service; repeat it to change flags or to upgrade')
     .argument('[address]', `${memberHelp} (default: create a cluster)`, address)
-    .addOption(new Option('--token <token>', 'a join token from `shoal token create`').env('SHOAL_TOKEN'))
-    .option('--token-file <file>', 'read the token from this file; - is standard input')
     .option('--skip-checks', 'install even if a check of `shoal doctor` fails')
     .option('--open-firewall', 'open what Shoal needs in ufw or firewalld without asking')
     .option('--no-open-firewall', 'leave the firewall as it is')

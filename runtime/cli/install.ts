@@ -5,7 +5,6 @@
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { formatFindings, hasFailures } from '../admin/doctor/finding.ts';
 import { examineFloatingIps } from '../admin/doctor/floating-ips.ts';
 import { podRangeOf } from '../admin/doctor/pod-network.ts';
@@ -16,7 +15,6 @@ import type { Opening } from '../admin/firewall/host-firewall.ts';
 import type { FirewallNeeds } from '../admin/firewall/needs.ts';
 import { nodeFlags } from '../host/node-flags.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
-import { readTextFile, textOf } from '../host/text-file.ts';
 import { readSettings, writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { WrongCall } from './arguments.ts';
@@ -29,14 +27,14 @@ import { shutdownGrace } from './host-shutdown.ts';
 import { runningPeer } from '../admin/pid.ts';
 import { writeServiceFiles } from '../admin/service-files.ts';
 import { environmentText, serviceName, servicePaths, unitText } from '../admin/service-unit.ts';
+import { givenToken } from './token-flags.ts';
+import type { TokenFlags } from './token-flags.ts';
 import { merged, prepareJoin } from './start.ts';
 import type { StartFlags } from './start.ts';
 import { installedDirectory, servicePid, systemctl, useServiceEnvironment } from '../admin/systemd.ts';
 import { startService } from '../admin/service-control.ts';
 
-export interface InstallFlags extends StartFlags {
-  readonly token?: string;
-  readonly tokenFile?: string;
+export interface InstallFlags extends StartFlags, TokenFlags {
   readonly skipChecks?: boolean;
   readonly brief?: boolean;
   /** Undefined: ask. */
@@ -75,6 +73,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
   await startService(dir, settings.name, console.error, async () => opens ? followPodRange(dir, needs) : undefined);
   console.log(`${settings.name} is Ready, and starts at boot.`);
   if (flags.brief === true) return;
+  if (settings.role === 'worker') return console.log('It is a worker, so run kubectl on a member.\n\n  journalctl -u shoal -f');
   console.log(`${await awaitRedundancy(openLocalClient(dir))}\n`);
   console.log(`  export KUBECONFIG=${join(dir, 'kubeconfig')}\n  shoal status\n  journalctl -u shoal -f`);
 }
@@ -102,10 +101,7 @@ export async function joinTarget(address: string | undefined, flags: InstallFlag
     throw new Error(`${stored.name} is already a member of a cluster; leave out the address to keep it there, `
       + 'or remove it first with `shoal uninstall` or `shoal reset`');
   }
-  let { token } = flags;
-  if (tokenFile !== undefined) token = tokenFile === '-' ? textOf(await buffer(process.stdin), 'the standard input') : readTextFile(tokenFile);
-  if (token === undefined) throw new WrongCall('joining needs a token: pass --token-file, or set SHOAL_TOKEN');
-  return { address, token: token.trim() };
+  return { address, token: await givenToken(flags) };
 }
 
 async function settleRuntime(settings: Settings, { skipChecks }: InstallFlags): Promise<Settings['runtime']> {

@@ -5,16 +5,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { owningPeer } from '../api/http/revocation.ts';
 import { agreed } from './ask.ts';
-import { openClient } from '../client/requests.ts';
+import { localWorker } from '../client/kubeconfig-files.ts';
+import { openClient, openLocalClient } from '../client/requests.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { findCredentials } from './credentials.ts';
 
-export async function leave(
-  name: string | undefined, flags: ClientFlags & { readonly yes?: boolean; readonly force?: boolean },
-): Promise<void> {
+export type LeaveFlags = ClientFlags & { readonly yes?: boolean; readonly force?: boolean };
+
+export async function leave(name: string | undefined, flags: LeaveFlags): Promise<void> {
+  const dir = localWorker(flags), own = dir === null ? undefined : (await import('../peer/settings.ts')).readSettings(dir)?.name;
+  if (dir !== null && own !== undefined && (name ?? own) === own) return removeWorker(openLocalClient(dir), own, true, flags);
   // Without a name the peer that answers leaves, so the request must not fail over to another.
   const client = openClient(name === undefined ? { ...flags, server: openClient(flags).server } : flags);
   const status = await client.json<PeerStatus>('GET', '/shoal/v1/status'), wanted = name ?? status.name;
+  const worker = status.workers?.find((each) => each.name === wanted);
+  if (worker !== undefined) return removeWorker(client, wanted, worker.liveness !== 'dead', flags);
   const member = status.members.find((each) => each.name === wanted);
   const credentials = findCredentials(flags);
   const revokesCaller = credentials !== null && !credentials.managed && owningPeer(credentials.certificate) === member?.id;
@@ -29,6 +34,12 @@ export async function leave(
     ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
     : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
       + 'Unless you can wipe that disk, run `shoal certs rotate` and change your Secrets.');
+}
+
+async function removeWorker(client: Client, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags): Promise<void> {
+  if (yes !== true && mayBeAlive) await agreed(name, `${name} will be removed from the cluster permanently, along with its pods. `);
+  console.log(await requestLeave(client, { name, ...force === true && { force } }));
+  console.error('It held no key of the cluster, so nothing needs to be rotated. If it was stolen, change the Secrets that its pods used.');
 }
 
 const handOverPollMs = 1_000;

@@ -18,7 +18,8 @@ import type { DevFlags } from './dev.ts';
 import { addHostCommands } from './host-commands.ts';
 import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
-import { leave } from './leave.ts';
+import type { LeaveFlags } from './leave.ts';
+import { promote } from './promote.ts';
 import { recover } from './recover.ts';
 import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './network-flags.ts';
@@ -26,6 +27,8 @@ import type { ResetFlags } from './reset.ts';
 import type { StartFlags } from './start.ts';
 import { status } from './status.ts';
 import { createToken, deleteToken, listTokens, rotateKeys } from './token.ts';
+import { addTokenFlags } from './token-flags.ts';
+import type { TokenFlags } from './token-flags.ts';
 import { evictionHard, systemReserved } from './resource-flags.ts';
 import { addUpgrade } from './upgrade.ts';
 import { addBackupCommands, addBackupFlags } from './backup-flags.ts';
@@ -108,10 +111,9 @@ peerFlags(program.command('start').description(
   'create a cluster, or restart the peer stored in --dir'))
   .action(async (flags: StartFlags) => (await import('./start.ts')).start(flags));
 
-peerFlags(program.command('join').description('run a new peer that joins a cluster')
-  .argument('<address>', 'host:port of any member (its --listen port, 7443 by default)', address)
-  .requiredOption('--token <token>', 'a join token from `shoal token create`'))
-  .action(async (address: string, flags: StartFlags & { token: string }) =>
+addTokenFlags(peerFlags(program.command('join').description('run a new peer that joins a cluster')
+  .argument('<address>', 'host:port of any member (its --listen port, 7443 by default)', address)))
+  .action(async (address: string, flags: StartFlags & TokenFlags) =>
     (await import('./start.ts')).join(address, flags));
 
 addBackupCommands(program, clientFlags, peerFlags);
@@ -120,6 +122,7 @@ addHostCommands(program, peerFlags);
 
 const token = program.command('token').description('manage join tokens');
 clientFlags(token.command('create').description('create a join token and print it')
+  .option('--worker', 'admit workers, which run pods but never vote and hold no key of the cluster')
   .addOption(new Option('--ttl <duration>', 'token lifetime, such as 30m or 7d').argParser(duration)
     .default(duration('24h'), '24h')))
   .action(createToken);
@@ -155,7 +158,12 @@ clientFlags(program.command('leave').description('permanently remove a peer from
   .argument('[name]', 'the peer to remove (default: the one that the kubeconfig points to)')
   .option('-y, --yes', 'do not ask for confirmation; required to remove a live peer from a script')
   .option('--force', 'go on even if a replicated volume loses its last good copy, or too many for writes'))
-  .action(leave);
+  .action(async (name: string | undefined, flags: LeaveFlags) => (await import('./leave.ts')).leave(name, flags));
+
+clientFlags(program.command('promote').description('make a worker a member; its pods keep running')
+  .argument('<name>', 'the worker')
+  .option('-y, --yes', 'do not ask for confirmation'))
+  .action(promote);
 
 clientFlags(program.command('recover').description(
   'rebuild the cluster from the surviving peers after a permanent loss of quorum')

@@ -4,24 +4,26 @@
 import { mkdirSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve as resolvePath } from 'node:path';
-import { givenUpReason, leftReason } from '../../actors/membership/departures.ts';
-import { parseToken } from '../../cluster/join.ts';
+import { givenUpReason, leftReason, promotedReason } from '../../actors/membership/departures.ts';
 import { labelValueError, nameError } from '../../cluster/objects/names.ts';
+import type { KubeObject } from '../../cluster/objects/types.ts';
 import { maxSizeMBDefault } from '../peer/audit.ts';
 import { atLevel, createLog } from '../host/logging.ts';
 import type { LogSettings } from '../host/logging.ts';
-import { startPeer } from '../peer/main.ts';
+import { readJoinToken } from '../peer/join-token.ts';
+import type { startPeer as startMember } from '../peer/main.ts';
 import { defaultSettings, readSettings } from '../peer/settings.ts';
 import type { AuditSettings, Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
 import { reportLeftovers } from '../admin/leftovers.ts';
 import { WrongCall } from './arguments.ts';
 import { prepareToRejoin } from '../admin/emptied.ts';
+import { eraseSecrets } from '../admin/erase.ts';
+import { completePromotion } from '../admin/promotion.ts';
 import { cleanUpAfterLeaving } from '../admin/remove-peer.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { isOwnAddress, mustBeFree } from '../host/free-port.ts';
 import { isHostShuttingDown, shutdownGrace } from './host-shutdown.ts';
-import { policySetting } from '../peer/scheduling-policy.ts';
 import { networkSettings } from './network-flags.ts';
 import type { NetworkFlags } from './network-flags.ts';
 import { oidcSettings } from './oidc-flags.ts';
@@ -36,6 +38,8 @@ import type { Schedule } from '../admin/backup/schedule.ts';
 import type { ElectionFlags } from './election-flags.ts';
 import { mergeKubeletFlags } from './kubelet-flags.ts';
 import type { KubeletFlags } from './kubelet-flags.ts';
+import { givenToken } from './token-flags.ts';
+import type { TokenFlags } from './token-flags.ts';
 
 export interface StartFlags extends ElectionFlags, KubeletFlags, BackupFlags, LogSettings, NetworkFlags, OidcFlags {
   readonly dir: string;
@@ -69,17 +73,18 @@ export async function start(given: StartFlags): Promise<void> {
   if (flags.peer?.[0] !== undefined && readSettings(flags.dir) === null) {
     throw new WrongCall(`--peer reconnects a member, and there is none in ${flags.dir}; use \`shoal join\` to become one`);
   }
-  await run(flags, await merged(flags, null));
+  refuseTwice(flags.dir);
+  await run(flags, completePromotion(flags.dir, await merged(flags, null)));
 }
 
-export async function join(address: string, given: StartFlags & { readonly token: string }): Promise<void> {
-  const flags = { ...given, dir: resolvePath(given.dir) };
+export async function join(address: string, given: StartFlags & TokenFlags): Promise<void> {
+  const flags = { ...given, dir: resolvePath(given.dir), token: await givenToken(given) };
   await run(flags, await prepareJoin(address, flags));
 }
 
 /** Checks the address and the token, and clears away a former membership. Returns the settings to start with. */
 export async function prepareJoin(address: string, flags: StartFlags & { readonly token: string }): Promise<Settings> {
-  if (parseToken(flags.token) === null) {
+  if (readJoinToken(flags.token) === null) {
     throw new WrongCall(
       'not a token: expected the form abcdef.0123456789abcdef; get one with `shoal token create` on a member');
   }
@@ -88,7 +93,10 @@ export async function prepareJoin(address: string, flags: StartFlags & { readonl
   refuseForeignFiles(flags.dir, settings);
   await refuseApiPort(address);
   if (settings.membership !== 'member') await refuseUnreachable(address, settings);
-  const isGivenUp = settings.membership === 'member' && await wasGivenUp(flags.dir, settings, address);
+  // An attempt that was interrupted may have stored the first state of the other role.
+  const stored = readSettings(flags.dir);
+  if (stored?.join && stored.membership === 'none' && stored.role !== settings.role) eraseSecrets(flags.dir);
+  const isGivenUp = settings.membership === 'member' && settings.role !== 'worker' && await wasGivenUp(flags.dir, settings, address);
   const membership = isGivenUp ? 'given-up' : settings.membership;
   if (membership === 'none' || membership === 'member') return settings;
   const log = createLog(settings.name, settings);
@@ -131,10 +139,11 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     engine: known.engine,
     network: networkSettings(flags, known, through !== null),
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
-    join: through ?? known.join,
+    ...admissionOf(known, through),
     membership: known.membership,
     podRange: known.podRange,
-    schedulerPolicy: policySetting(flags.schedulerPolicy) ?? known.schedulerPolicy,
+    schedulerPolicy: flags.schedulerPolicy === undefined ? known.schedulerPolicy
+      : (await import('../peer/scheduling-policy.ts')).policySetting(flags.schedulerPolicy),
     backup: await backupSettings(flags, known.backup),
     audit: auditOf(flags, known.audit),
     oidc: oidcSettings(flags, known.oidc),
@@ -147,7 +156,21 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     throw new WrongCall(`"${settings.name}" can't be a node's name: it must be a lower-case DNS name of at most `
       + '63 characters; choose one with --name');
   }
+  if (settings.role === 'worker' && flags.nodeLabels !== undefined) await refuseReservedLabels(flags.nodeLabels);
   return settings;
+}
+
+/** The token decides the role of a newcomer. */
+function admissionOf(known: Settings, through: Settings['join']): Pick<Settings, 'join' | 'role' | 'promotion'> {
+  const token = through && readJoinToken(through.token), { role, promotion } = known;
+  if (through === null || token === null || known.membership === 'member') return { join: through ?? known.join, role, promotion };
+  return { join: { address: through.address, token: `${token.id}.${token.secret}` }, role: token.isWorker ? 'worker' : undefined };
+}
+
+async function refuseReservedLabels(labels: Readonly<Record<string, string>>): Promise<void> {
+  const { forbiddenLabels } = await import('../../cluster/api/admission/noderestriction.ts');
+  const reserved = forbiddenLabels({ metadata: { labels } } as KubeObject, null);
+  if (reserved.length > 0) throw new WrongCall(`a worker can't give itself the labels ${reserved.join(', ')}; set them with \`kubectl label node\``);
 }
 
 /** As it is from wherever the peer is started next. */
@@ -177,14 +200,13 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   refuseForeignFiles(flags.dir, settings);
   mkdirSync(flags.dir, { recursive: true, mode: 0o700 });
   refuseTwice(flags.dir);
-  // Now, while nobody waits for this peer: one that is killed would keep nothing.
-  flushCompileCache();
   const log = createLog(settings.name, settings);
   // Its last process may have ended before it had cleaned up.
   if (settings.membership === 'left') await cleanUpAfterLeaving(flags.dir, log);
   // Before anybody lets it in: a member that can't serve would stay behind.
-  await mustBeFree(settings.listen, 'other peers', '--listen');
-  for (const host of settings.apiHosts) {
+  const isWorker = settings.role === 'worker';
+  if (!isWorker) await mustBeFree(settings.listen, 'other peers', '--listen');
+  for (const host of isWorker ? [] : settings.apiHosts) {
     await mustBeFree(`${host}:${settings.apiPort}`, 'the API', '--api-port or --api-host');
   }
   if (!await isOwnAddress(settings.hostIP)) {
@@ -194,17 +216,21 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (settings.membership === 'none' && settings.join === null && (settings.network?.virtualIP ?? settings.network?.loadBalancerRange)) {
     await (await import('../admin/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
   }
+  const startPeer: typeof startMember = isWorker ? (await import('../peer/worker/main.ts')).startWorker : (await import('../peer/main.ts')).startPeer;
+  // Now, while nobody waits for this peer: one that is killed would keep nothing.
+  flushCompileCache();
   const address = watchAddress(settings);
   let backups: Schedule | undefined;
   const running = await startPeer(flags.dir, settings, log, address.problem, () => backups?.metrics() ?? []);
   if (readSettings(flags.dir)?.engine && !settings.hostIP.startsWith('127.')) {
     void reportLeftovers(running.id, atLevel(log, 'warn'));
   }
-  log(`peer ${running.id} listens on ${settings.listen}`);
+  log(isWorker ? `peer ${running.id} is a worker` : `peer ${running.id} listens on ${settings.listen}`);
   const parent = process.send !== undefined;
   const unserved = running.serving.then(async () => {
     if (process.connected) process.send?.({ type: 'serving' });
-    if (settings.backup !== undefined) {
+    if (settings.backup !== undefined && isWorker) log('warning: a worker takes no backups; schedule them on a member');
+    else if (settings.backup !== undefined) {
       const { startBackups } = await import('./backup.ts');
       backups = startBackups(settings.backup, { dir: flags.dir, name: settings.name, id: running.id }, log);
     }
@@ -226,14 +252,14 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   if (why === leftReason) await cleanUpAfterLeaving(flags.dir, log);
   if (why === orphan || why === givenUpReason) await removePods(flags.dir, log);
   if (why === givenUpReason) log('its log is kept until you run `shoal join` with a new token, or `shoal reset`');
-  if (why === movedReason) restart(flags.dir);
+  if (why === movedReason || why === promotedReason) restart(flags.dir);
   log(why === null && !stopsPods ? 'stopped; its pods keep running, and `shoal start` picks them up again' : 'stopped');
   process.exitCode = why === null || why === leftReason || why === givenUpReason ? 0 : 1;
   // Libraries may hold sockets that nobody waits for any more.
   process.exit();
 }
 
-/** Replaces this process with a fresh peer under the same pid, so that everything picks up the new address. */
+/** Replaces this process with a fresh peer under the same pid, so that everything picks up the new address or role. */
 function restart(dir: string): void {
   const { execPath, execArgv, argv, env } = process;
   process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1, 2), 'start', '--dir', dir], env);

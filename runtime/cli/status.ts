@@ -3,12 +3,16 @@
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/replication/status.ts';
 import { certificateWarnings } from './certs.ts';
+import { localWorker } from '../client/kubeconfig-files.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { floatingIpColumns, floatingIpRows } from './floating-ips.ts';
 import { describeUpgrade } from './upgrade.ts';
+import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './worker-status.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
+  const worker = localWorker(flags);
+  if (worker !== null) return showOwnStatus(worker, flags.output);
   const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
   console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
   if (flags.output === 'text') for (const warning of await certificateWarnings(flags)) console.log(pc.yellow(warning));
@@ -22,11 +26,14 @@ function page(found: PeerStatus): string {
     member.applied === null ? '-' : String(member.applied), member.addresses.join(' '),
   ]);
   const leader = found.members.find((member) => member.leader)?.name ?? 'none';
+  const { workers = [] } = found, ofWorkers = workerRows(workers);
   return [
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
+    ...ofWorkers.length > 0 ? [table(workerColumns, ofWorkers), ''] : [],
     ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
     `Leader: ${leader}, term ${found.term}. This peer (${found.name}) has applied ${found.applied}.`,
     ...found.upgrade === undefined ? [] : [versions(members), describeUpgrade(found.upgrade)],
+    ...workers.length > 0 ? [describeWorkers(workers)] : [],
     verdict(found),
     // A peer of an older release reports no problems.
     ...(found.problems ?? []).map(({ message }) => pc.yellow(`- ${message}`)),

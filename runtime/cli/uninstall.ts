@@ -39,17 +39,18 @@ async function removeData(dir: string, { deleteVolumes = false, yes = false }: U
     throw new Error(`the peer in ${dir} is running outside the service, as process ${pid}; stop it first`);
   }
   const isMember = settings?.membership === 'member';
-  const status = isMember && pid !== null ? await askPeer<PeerStatus>(dir, 'GET', 'status') : null;
+  const canLeave = isMember && pid !== null;
+  const status = canLeave && settings.role !== 'worker' ? await askPeer<PeerStatus>(dir, 'GET', 'status') : null;
   const isLast = status?.members.length === 1;
   console.log(`This deletes this node's pods, ${servicePaths.config}, and the keys and cluster state in ${dir}.`);
   console.log(deleteVolumes ? 'Its persistent volumes are deleted too.' : 'Its persistent volumes are kept.');
   if (isLast) console.log('This is the only member, so the whole cluster is lost.');
-  else if (isMember && status === null) {
+  else if (isMember && !canLeave) {
     console.log(`The peer is stopped, so it can't leave its cluster. Run \`shoal leave ${settings.name}\` there first.`);
   }
   if (!yes) await agreed('uninstall');
 
-  if (status !== null && !isLast) await leaveCluster(dir, console.log);
+  if (canLeave && !isLast) await leaveCluster(dir, console.log);
   await stopService();
   useServiceEnvironment();
   await removePeer(dir, deleteVolumes);

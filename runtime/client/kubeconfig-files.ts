@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { workerKubeconfig } from '../host/data-layout.ts';
 import { defaultDir } from '../host/default-dir.ts';
 import { readYamlDocuments } from '../host/yaml-file.ts';
 
@@ -81,10 +82,31 @@ function readConfig(path: string): unknown {
   return config;
 }
 
+/** The flags lead to a worker's directory, and to no kubeconfig. */
+class OnlyWorker extends Error {
+  readonly dir: string;
+  constructor(dir: string) {
+    super(`${dir} holds a worker, which has no administrator's kubeconfig; run this on a member, or pass --kubeconfig`);
+    this.dir = dir;
+  }
+}
+
+/** The directory of the worker that the flags lead to, if they lead to no kubeconfig. */
+export function localWorker(flags: KubeconfigFlags): string | null {
+  try {
+    findKubeconfigs(flags);
+    return null;
+  } catch (error) {
+    if (error instanceof OnlyWorker) return error.dir;
+    throw error;
+  }
+}
+
 export function findKubeconfigs({ kubeconfig, dir, context, orKubectl }: KubeconfigFlags): [string, ...string[]] {
   if (kubeconfig !== undefined) return [kubeconfig];
   if (dir !== undefined) {
     if (existsSync(join(dir, 'kubeconfig'))) return [join(dir, 'kubeconfig')];
+    if (existsSync(workerKubeconfig(dir))) throw new OnlyWorker(dir);
     throw new Error(`no readable kubeconfig in ${dir}; --dir takes the directory of a member or of \`shoal dev\``);
   }
   // If none of the named files exists, the defaults would lead to another cluster.
@@ -94,6 +116,7 @@ export function findKubeconfigs({ kubeconfig, dir, context, orKubectl }: Kubecon
   const [first, ...rest] = candidates.filter((path) => existsSync(path));
   if (first !== undefined) return named.length > 0 ? [first, ...rest] : [first];
   if (named.length === 0 && leadsToShoal(kubectls, context)) return [kubectls];
+  if (named.length === 0 && existsSync(workerKubeconfig(defaultDir()))) throw new OnlyWorker(defaultDir());
   throw new Error(named.length > 0 ? `$KUBECONFIG names ${named.join(' and ')}, which does not exist`
     : 'no kubeconfig found; name one with --kubeconfig, or a peer\'s directory with --dir');
 }

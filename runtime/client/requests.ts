@@ -2,6 +2,8 @@
 
 import type { IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
+import { workerKubeconfig } from '../host/data-layout.ts';
+import { localWorker } from './kubeconfig-files.ts';
 import type { KubeconfigFlags } from './kubeconfig-files.ts';
 import { endpointOf } from './kubeconfig.ts';
 import type { Endpoint } from './kubeconfig.ts';
@@ -72,8 +74,10 @@ export function openClient(flags: ClientFlags): Client {
   };
 }
 
-/** A client of the peer in `dir` that never fails over to another member. */
-export const openLocalClient = (dir: string): Client => openClient({ dir, server: openClient({ dir }).server });
+/** A client of the member in `dir` that never fails over to another. For a worker: a client of the members, with its few rights. */
+export function openLocalClient(dir: string): Client {
+  return openClient(localWorker({ dir }) === null ? { dir, server: openClient({ dir }).server } : { kubeconfig: workerKubeconfig(dir) });
+}
 
 function errorOf(status: number, body: string): Error {
   if (status === 401) {

@@ -20,6 +20,9 @@ const files = (...patterns: string[]): Entry =>
 const trees = (...patterns: string[]): Entry => ({ name: exactly(patterns), holds: 'tree' });
 const folder = (pattern: string, ...holds: Entry[]): Entry => ({ name: exactly([pattern]), holds });
 
+/** A worker's own credentials. They have another name than a member's, because they are no administrator's. */
+export const workerKubeconfig = (dir: string): string => join(dir, 'worker.kubeconfig');
+
 export const logLayout: Layout = [files('\\d{12}.log', '\\d{15}.snapshot(.tmp)?', '(next|reserve).tmp', '(spare|reserve|slack)-\\d+')];
 
 export const podUidPattern = exactly([uid]);
@@ -69,7 +72,7 @@ export const parts = {
   /** The log comes before its key, so that an interrupted erasure never leaves a log that can't be opened. */
   secrets: [
     folder('tls', files('ca.crt', 'ca.key', 'previous.crt', 'cross-signed.crt')),
-    files('kubeconfig', 'wireguard.key'),
+    files('(worker.)?kubeconfig', 'wireguard.key'),
     folder('log(.new|.replaced)?', ...logLayout),
     files('disk.key'),
   ],

@@ -6,6 +6,7 @@ import { keyRingOf } from '../../cluster/api/access/keys.ts';
 import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
 import type { Trust } from '../../cluster/api/certificates/trust.ts';
 import { floatingIpSettingsOf } from '../../cluster/state/floating-ips.ts';
+import { workersIn } from '../../cluster/state/workers.ts';
 import { adminCertificate, keepTrust, servingCertificate } from './authority.ts';
 import { renewalMs } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
@@ -55,9 +56,10 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     const state = peer.state();
     if (caughtUp || (trust === null && !isJoining)) trust = trustIn(state) ?? trust;
     if (trust === null) return;
-    const { members } = peer.log(), ring = keyRingOf(state);
-    if (accessChanged(trust, members, ring)) {
-      clients.revoke(revocationsOf(trust, [peer.id, ...members.map(({ id }) => id)], [...ring?.publicKeys.keys() ?? []]));
+    const { members } = peer.log(), ring = keyRingOf(state), workers = workersIn(state);
+    if (accessChanged(trust, members, ring, workers)) {
+      const peers = [peer.id, ...members.map(({ id }) => id), ...workers.map((worker) => worker.peer)];
+      clients.revoke(revocationsOf(trust, peers, [...ring?.publicKeys.keys() ?? []]));
     }
     const { virtualIP } = floatingIpSettingsOf(state);
     if (trustChanged(trust.authority.cert, trust.previous.length, trust.crossSigned.length, virtualIP)) reissue();

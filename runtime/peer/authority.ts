@@ -7,14 +7,17 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { authorityName, peerSecrets } from '../../cluster/api/access/authority.ts';
 import { foundingKeys, tokenKeysResource } from '../../cluster/api/access/keys.ts';
+import { mastersGroup } from '../../cluster/api/access/authorize.ts';
 import { adminLeaf } from '../../cluster/api/certificates/leaf.ts';
-import { joinPem } from '../../cluster/api/certificates/trust.ts';
+import { clientAuthorities, joinPem, trustIn } from '../../cluster/api/certificates/trust.ts';
 import type { Trust } from '../../cluster/api/certificates/trust.ts';
 import { readCertificate, readSigner } from '../../cluster/api/certificates/x509.ts';
+import type { State } from '../../cluster/state/state.ts';
 import type { FoundingObject } from '../../actors/core/core.ts';
-import { issueServing, issueWithNewKey } from '../api/http/certificates.ts';
+import { issueServing, issueWithNewKey, renewalMs } from '../api/http/certificates.ts';
 import type { KeyPair } from '../api/http/certificates.ts';
 import { peerUnit } from '../api/http/revocation.ts';
+import type { NodeIdentity } from '../engines/images/store/nodes.ts';
 import { writeOwnFile } from '../host/ownership.ts';
 import type { Settings } from './settings.ts';
 
@@ -83,4 +86,18 @@ export function servingCertificate(authority: KeyPair, settings: Settings, virtu
 /** With a `peerId`, the certificate is accepted only while that peer is a member. */
 export async function adminCertificate(authority: KeyPair, peerId?: string): Promise<KeyPair> {
   return issueWithNewKey(authority, { ...adminLeaf, units: peerId === undefined ? [] : [peerUnit(peerId)] });
+}
+
+/** A member signs its own certificate for image transfers. It is accepted only while this peer is a member, and names it in audit logs. */
+export function memberIdentity(name: string, peerId: string, state: () => State): () => NodeIdentity {
+  let issued: { readonly trust: Trust; readonly atMs: number; readonly identity: NodeIdentity } | null = null;
+  return () => {
+    const trust = trustIn(state());
+    if (trust === null) throw new Error("this peer does not have the cluster's CA yet");
+    if (issued?.trust !== trust || Math.abs(Date.now() - issued.atMs) >= renewalMs) {
+      const leaf = { usage: 'client auth', name: `system:shoal:peer:${name}`, groups: [mastersGroup], units: [peerUnit(peerId)] } as const;
+      issued = { trust, atMs: Date.now(), identity: { ca: joinPem(clientAuthorities(trust)), ...issueWithNewKey(trust.authority, leaf) } };
+    }
+    return issued.identity;
+  };
 }

@@ -1,4 +1,4 @@
-// One peer in the real world: settings → ports → createPeer. Everything with a will of its own (sockets,
+// One member in the real world: settings → ports → createPeer. Everything with a will of its own (sockets,
 // files, processes) is opened here and closed here.
 //
 // What always holds: events reach the peer one at a time; a peer whose disk failed stops at once.
@@ -9,19 +9,17 @@ import { isLoopback } from '../../cluster/objects/ipv4.ts';
 import { networkConfigObject } from '../../cluster/objects/network-config.ts';
 import { bootstrapRecovery } from '../../cluster/log/log.ts';
 import type { DiskRecovery, Ports } from '../../cluster/ports.ts';
-import { createPeer, toldReason } from '../../actors/peer.ts';
+import { createPeer } from '../../actors/peer.ts';
 import type { Lifecycle, Peer } from '../../actors/peer.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
-import { givenUpReason, leftReason, refusedPrefix } from '../../actors/membership/departures.ts';
 import { createApi } from './api.ts';
-import { authorityObject, keepAuthority, readAuthority, readTrust, tokenKeysObject } from './authority.ts';
+import { authorityObject, keepAuthority, memberIdentity, readAuthority, readTrust, tokenKeysObject } from './authority.ts';
 import { openAudit } from './audit.ts';
 import { installedDescriptions } from '../api/descriptions.ts';
 import { advertised } from '../host/interfaces.ts';
 import { atLevel } from '../host/logging.ts';
-import type { LogLevel } from '../host/logging.ts';
 import { createLoopWatch } from '../host/loop.ts';
-import { initialNetworkConfig, storedPodRange } from './network-settings.ts';
+import { initialNetworkConfig } from './network-settings.ts';
 import { releaseMemoryWhenIdle } from '../host/idle-memory.ts';
 import { countBuffersWithHeap, releaseStartupMemory } from '../host/node-flags.ts';
 import { createAuthority } from '../api/http/certificates.ts';
@@ -35,10 +33,13 @@ import { protectFromOomKiller } from '../host/oom-score.ts';
 import { createOutbound } from '../api/outbound.ts';
 import { createImageStore } from './image-store.ts';
 import { createInbox } from './inbox.ts';
+import { alreadyJoined, followLifecycle, notAMember } from './lifecycle.ts';
+import { createWorkerIssuer } from './worker-certificates.ts';
+import { hostOf } from '../replication/libp2p/addresses.ts';
 import { openNodeHost } from './node-host.ts';
 import { loadSchedulingPolicy } from './scheduling-policy.ts';
 import { writeSettings } from './settings.ts';
-import type { Membership, Settings } from './settings.ts';
+import type { Settings } from './settings.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import type { Family } from '../../cluster/metrics.ts';
 
@@ -78,7 +79,8 @@ export async function startPeer(dir: string, given: Settings,
       + `this machine as a new member, run \`shoal reset --dir ${dir}\`, then \`shoal join\` with a name of its own`),
   });
   const imageStore = createImageStore({
-    dir, settings: given, peerId: network.peerId, state: () => peer.state(), deliver: events.deliver, warn,
+    dir, settings: given, state: () => peer.state(), deliver: events.deliver, warn,
+    identity: memberIdentity(given.name, network.peerId, () => peer.state()),
   });
   const host = await openNodeHost({ dir, given, peerId: network.peerId, imageStore, deliver: events.deliver, log }), { settings } = host;
   const clients = createClients(events.deliver, undefined, issuer, imageStore.serve), outbound = createOutbound(events.deliver);
@@ -89,32 +91,21 @@ export async function startPeer(dir: string, given: Settings,
   const config = { ...host.config, ...memberConfig(dir, settings, authority), audit: audit?.policy ?? null, hostProblem };
   const recovery = origin.founds ? founded(disk.recovery, network, settings) : disk.recovery;
 
-  const ended = Promise.withResolvers<string>();
+  const record = followLifecycle(dir, settings, () => peer.state(), log);
   let caughtUp = false;
   const lifecycle = (event: Lifecycle): void => {
-    if (event.type === 'durable') return become('member');
-    // The log traces changes of leader itself, with their causes.
-    if (event.type === 'leader') return;
-    atLevel(log, levelOf(event))(describe(event));
-    if (event.type === 'caught-up') caughtUp = true;
-    if (event.type === 'caught-up' && peer.log().members.length === 2) {
-      warn('two machines do not survive a failure, and only one is sure to hold every write; join a third');
-    }
-    if (event.type !== 'stopped') return;
-    if (event.reason === leftReason) become('left');
-    if (event.reason === givenUpReason) become('given-up');
-    if (event.reason.startsWith(refusedPrefix)) become(settings.membership === 'member' ? 'member' : 'refused');
-    ended.resolve(event.reason);
+    record.hear(event);
+    if (event.type !== 'caught-up') return;
+    caughtUp = true;
+    if (peer.log().members.length === 2) warn('two machines do not survive a failure, and only one is sure to hold every write; join a third');
   };
-  const become = (membership: Membership): void => {
-    const podRange = storedPodRange(peer.state()) ?? settings.podRange;
-    if (membership !== settings.membership || settings.join !== null || podRange !== settings.podRange) {
-      writeSettings(dir, { ...settings, join: null, membership, podRange });
-    }
-  };
+  const issueWorkerCertificate = createWorkerIssuer({
+    remoteHost: network.remoteHost,
+    apiAddresses: () => [settings.hostIP, ...settings.tlsSans ?? [], ...peer.log().members.flatMap(({ addresses }) => addresses.map(hostOf))],
+  });
   releaseStartupMemory();
   const stopReleasingMemory = releaseMemoryWhenIdle();
-  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy, heapBytesMax: getHeapStatistics().heap_size_limit }, recovery, lifecycle);
+  const peer: Peer = createPeer(ports, { ...config, metrics, schedulingPolicy, issueWorkerCertificate, heapBytesMax: getHeapStatistics().heap_size_limit }, recovery, lifecycle);
   if (authority === null && settings.join === null) {
     warn(`${join(dir, 'tls')} has no usable ca.crt and ca.key; restoring them from the cluster state`);
   }
@@ -129,10 +120,10 @@ export async function startPeer(dir: string, given: Settings,
   peer.start();
   api.observe(caughtUp);
   return {
-    peer, id: network.peerId, serving: api.serving, ended: ended.promise,
+    peer, id: network.peerId, serving: api.serving, ended: record.ended,
     async close() {
       peer.retire();
-      await ended.promise;
+      await record.ended;
       events.shut();
       stopReleasingMemory();
       imageStore.close();
@@ -153,26 +144,13 @@ interface Origin { readonly founds: boolean; readonly authority: KeyPair | null 
 async function originOf(dir: string, settings: Settings, { log }: DiskRecovery): Promise<Origin> {
   const empty = log.entries.length === 0 && log.snapshot.members.length === 0;
   const { join: through, membership } = settings;
-  if (!empty && through !== null && membership === 'member') {
-    throw new Error(`${dir} already holds a peer of a cluster; to reconnect it to that cluster, run `
-      + `\`shoal start --dir ${dir} --peer ${through.address}\`; to erase it and join as a new member, run `
-      + `\`shoal reset --dir ${dir}\` first`);
-  }
+  if (!empty && through !== null && membership === 'member') throw alreadyJoined(dir, through.address);
   if (!empty) return { founds: false, authority: readAuthority(dir) };
   if (through !== null) return { founds: false, authority: null };
   if (membership !== 'none') throw notAMember(dir, membership);
   const authority = readAuthority(dir) ?? await createAuthority(settings.name);
   keepAuthority(dir, authority);
   return { founds: true, authority };
-}
-
-function notAMember(dir: string, membership: Exclude<Membership, 'none'>): Error {
-  const what = {
-    'left': 'has left its cluster', 'given-up': 'was left out when its cluster was recovered',
-    'refused': 'was refused when it tried to join', 'member': 'was a member of a cluster, but its log is gone',
-  }[membership];
-  return new Error(`the peer in ${dir} ${what}; run \`shoal token create\` on a member and \`shoal join\` here, `
-    + `or \`shoal reset --dir ${dir}\` to start a new cluster`);
 }
 
 function founded(recovery: DiskRecovery, network: { self: unknown; addresses(): readonly string[] },
@@ -191,19 +169,4 @@ function memberConfig(dir: string, settings: Settings, authority: KeyPair | null
     founding: authority === null ? []
       : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
   };
-}
-
-function levelOf(event: Lifecycle): LogLevel {
-  if (event.type === 'stopped') return event.reason === toldReason || event.reason === leftReason ? 'info' : 'error';
-  return 'info';
-}
-
-function describe(event: Exclude<Lifecycle, { type: 'durable' | 'leader' }>): string {
-  switch (event.type) {
-    case 'joining': return `joining the cluster through ${event.address}`;
-    case 'member': return 'member of the cluster; catching up';
-    case 'isolated': return 'no leader yet; running this node\'s pods from its stored state';
-    case 'caught-up': return 'caught up; running';
-    case 'stopped': return `stopped: ${event.reason}`;
-  }
 }

@@ -60,6 +60,10 @@ export interface Settings extends LogSettings {
   /** Set until the peer's own disk knows that it is a member. */
   readonly join: { readonly address: string; readonly token: string } | null;
   readonly membership: Membership;
+  /** Absent on a member. */
+  readonly role?: 'worker' | undefined;
+  /** Set on a worker that was promoted, until its directory is a member's: how it joins as one. */
+  readonly promotion?: NonNullable<Settings['join']> | undefined;
   /** Where the keys are that its data is encrypted with; null: in its own directory. */
   readonly encryptionKeyFile: string | null;
   /** Absent: this peer takes no scheduled backups. */

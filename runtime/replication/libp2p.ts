@@ -15,14 +15,13 @@ import { limits } from '../../cluster/limits.ts';
 import { connectionLimits } from '../../cluster/limits/connections.ts';
 import { relayLimits } from '../../cluster/limits/relay.ts';
 import type { NetworkEvent, NetworkPort, NetworkStats } from '../../cluster/ports.ts';
-import { answerCallBack, callBackProtocol, requestCallBack } from './libp2p/call-back.ts';
+import { answerCallBack, callBackProtocol, remoteHost, requestCallBack } from './libp2p/call-back.ts';
 import type { CallBackReply } from './libp2p/call-back.ts';
 import { channel } from './libp2p/channel.ts';
 import type { CircuitComponents } from './libp2p/circuits.ts';
 import { answerObserved, createContactBook, observedProtocol } from './libp2p/contacts.ts';
 import { formatAddress, parseAddress, parseListenAddress, reachable } from './libp2p/addresses.ts';
-import { carriesFeed, createFeed } from './libp2p/feed.ts';
-import type { Feed } from './libp2p/feed.ts';
+import type { Feed, FeedOptions } from './libp2p/feed.ts';
 import { createHandshakes } from './libp2p/handshakes.ts';
 import type { Handshakes } from './libp2p/handshakes.ts';
 import { createInstances, instanceProtocol } from './libp2p/instances.ts';
@@ -35,6 +34,8 @@ import { createStrangers, joinProtocol } from './libp2p/strangers.ts';
 import type { Strangers } from './libp2p/strangers.ts';
 import { transport } from './libp2p/transport.ts';
 import type { Connection, NetworkCounters, RemotePeer, Stream } from './libp2p/types.ts';
+import { createWorkerLinks, workerProtocol } from './libp2p/worker-links.ts';
+import type { WorkerConnections } from './libp2p/worker-links.ts';
 
 export interface NetworkOptions {
   /** Where the identity is kept; one of `dir` and `privateKey` is given. */
@@ -50,6 +51,8 @@ export interface NetworkOptions {
   readonly usesRelays?: boolean;
   /** A router forwards this peer's ports, so it doesn't count as behind NAT. */
   readonly isForwarded?: boolean;
+  /** False for a caller that never becomes a member in this process, so that gossipsub isn't loaded. */
+  readonly hasFeed?: boolean;
   deliver(event: NetworkEvent): void;
   /** A member has refused this process, because an older one at that address has the same identity. */
   duplicateOf?(address: string): void;
@@ -57,11 +60,13 @@ export interface NetworkOptions {
 
 /** The node's own `getMultiaddrs` leaves out public addresses, which nobody verifies here. */
 interface Listeners { getAddrs(): Multiaddr[] }
-type Components = Parameters<typeof createFeed>[0]['components'] & { readonly transportManager: Listeners };
+type Components = FeedOptions['components'] & { readonly transportManager: Listeners };
 
 export type Network = NetworkPort & {
   readonly peerId: PeerId;
   stats(): NetworkStats;
+  /** The IP address that a peer is connected from, or null. */
+  remoteHost(peer: PeerId): string | null;
   /** Asks the member at this address to connect to a port of this machine. Null if it doesn't answer. */
   askToCallBack(address: string, port: number): Promise<CallBackReply | null>;
   close(): Promise<void>;
@@ -96,9 +101,15 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     onOpen: (connection) => parts.feed?.connected(connection),
     onDisconnected: (peer) => tell({ type: 'disconnected', peer }),
   });
+  const connectionsOf = (peer: PeerId): Connection[] => openConnections(node(), peerIdFromString(peer));
+  const workers = createWorkerLinks({
+    counters, connectionsOf,
+    onOpen: (connection) => strangers.linked(connection),
+    onFrame: (from, frame) => deliver({ type: 'worker-message', from, frame }),
+    onDisconnected: (peer) => tell({ type: 'disconnected', peer }),
+  });
   const strangers = createStrangers({
-    counters,
-    connectionsOf: (peer) => openConnections(node(), peerIdFromString(peer)),
+    counters, connectionsOf, isWorker: workers.isWorker,
     isMember: (peer) => members.has(peer),
     onFrame: (from, frame) => deliver({ type: 'join-message', from, frame }),
     onDoorClosed: (peer) => tell({ type: 'disconnected', peer }),
@@ -128,27 +139,26 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     hangUp(connection);
     return false;
   }
-  const listening = (components: Components): Components => {
-    parts.listeners = components.transportManager;
-    return components;
-  };
+  const feeds = options.hasFeed === false ? null : await import('./libp2p/feed.ts');
   parts.node = await createLibp2p({
     ...settings(key, options.listen), start: false,
-    connectionGater: gater(members, strangers, handshakes),
+    connectionGater: gater(members, strangers, workers, handshakes),
     services: {
       circuits(components: CircuitComponents) {
         circuitComponents = components;
         return {};
       },
-      feed: (components: Components) => parts.feed = createFeed({
-        components: listening(components), counters, accepts,
-        onFrame: (frame) => deliver({ type: 'feed', frame }),
-      }),
+      feed(components: Components) {
+        parts.listeners = components.transportManager;
+        if (feeds === null) return {};
+        return parts.feed = feeds.createFeed({ components, counters, accepts, onFrame: (frame) => deliver({ type: 'feed', frame }) });
+      },
     },
   });
   await node().handle(peerProtocol, async (stream, connection) => {
     if (await accepts(stream, connection)) members.streamOpened(stream, connection);
   }, streamsPerProtocol);
+  await node().handle(workerProtocol, workers.streamOpened, streamsPerProtocol);
   await node().handle(callBackProtocol, answerCallBack);
   await node().handle(observedProtocol, answerObserved, streamsPerProtocol);
   if (options.usesRelays) await relays.listen();
@@ -156,15 +166,15 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
   await node().handle(instanceProtocol, async (stream, connection) => {
     if (requireMember(stream, connection)) await instances.answer(stream);
   });
-  await start(node(), members, strangers, present(parts.feed), options.listen);
+  await start(node(), members, strangers, workers, parts.feed, options.listen);
   let ticks = 0;
   const tending = setInterval(() => {
     members.tend();
     strangers.tend();
     handshakes.tend();
     ticks += 1;
-    if (ticks % feedTendTicks !== 0) return;
-    tendFeed(node(), members, present(parts.feed));
+    if (feeds === null || ticks % feedTendTicks !== 0) return;
+    tendFeed(node(), members, present(parts.feed), feeds.carriesFeed);
     // A copy gets in if the original is too slow to answer at that moment.
     for (const { remotePeer } of node().getConnections()) if (members.has(remotePeer)) void instances.check(remotePeer);
   }, limits.linkTendMs);
@@ -173,6 +183,8 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
     self, peerId: self,
     addresses, contacts: book.contacts,
     duplicates: instances.duplicates,
+    workers: workers.port,
+    remoteHost: (peer) => connectionsOf(peer).map(remoteHost).at(-1) ?? null,
     setMembers(list) {
       members.set(list);
       handshakes.setMembers(list);
@@ -197,6 +209,7 @@ export async function createNetwork(options: NetworkOptions): Promise<Network> {
       clearInterval(tending);
       members.close();
       strangers.close();
+      workers.close();
       await node().stop();
     },
   };
@@ -240,31 +253,33 @@ function settings(privateKey: PrivateKey, listen: readonly string[]): Libp2pOpti
   };
 }
 
-/** Who may connect is known when the channel has proved who it is: a member, or one of a few strangers. */
+/** Who may connect is known when the channel has proved who it is: a member, a worker, or one of a few strangers. */
 function gater(
-  members: Members, strangers: Strangers, handshakes: Handshakes,
+  members: Members, strangers: Strangers, workers: WorkerConnections, handshakes: Handshakes,
 ): NonNullable<Libp2pOptions['connectionGater']> {
   return {
     denyDialMultiaddr: () => false,
     denyInboundConnection: (caller) => handshakes.turn(caller).then(() => caller.status !== 'open'),
     denyInboundEncryptedConnection(peer, caller) {
       handshakes.finished(caller);
-      return !members.has(peer) && !strangers.hasRoom();
+      return !members.has(peer) && !strangers.hasRoom() && !workers.isWorker(idOf(peer));
     },
   };
 }
 
 async function start(
-  node: Libp2p, members: Members, strangers: Strangers, feed: Feed, listen: readonly string[],
+  node: Libp2p, members: Members, strangers: Strangers, workers: WorkerConnections, feed: Feed | undefined, listen: readonly string[],
 ): Promise<void> {
   node.addEventListener('connection:open', ({ detail: connection }) => {
-    if (members.has(connection.remotePeer)) members.connectionOpened(connection);
-    else strangers.connectionOpened(connection);
+    if (members.has(connection.remotePeer)) return members.connectionOpened(connection);
+    workers.connectionOpened(connection);
+    strangers.connectionOpened(connection);
   });
   node.addEventListener('connection:close', ({ detail: connection }) => {
     strangers.connectionClosed(connection);
+    workers.connectionClosed(connection);
     members.connectionClosed(connection);
-    if (openConnections(node, connection.remotePeer).length === 0) feed.disconnected(connection.remotePeer);
+    if (openConnections(node, connection.remotePeer).length === 0) feed?.disconnected(connection.remotePeer);
   });
   await node.handle(joinProtocol, (stream, connection) => strangers.streamOpened(stream, connection),
     streamsPerProtocol);
@@ -280,7 +295,7 @@ async function start(
 const feedTendTicks = Math.ceil(limits.dialTimeoutMs / limits.linkTendMs) + 1;
 
 /** gossipsub does not open its stream again when it fails or when one of two connections ends. */
-function tendFeed(node: Libp2p, members: Members, feed: Feed): void {
+function tendFeed(node: Libp2p, members: Members, feed: Feed, carriesFeed: (connections: readonly Connection[]) => boolean): void {
   for (const connection of node.getConnections()) {
     if (connection.status !== 'open' || !members.has(connection.remotePeer)) continue;
     const lettingIn = connection.streams.some(({ protocol }) => protocol === peerProtocol);

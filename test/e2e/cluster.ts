@@ -6,7 +6,7 @@
 
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, openSync, closeSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -60,7 +60,7 @@ export interface TestPeer {
   /** `shoal start --dir`: brings back a peer that is down; resolves when it serves its API. */
   start(): Promise<void>;
   /** `shoal join --dir` with a new token of the other's, as for a peer that has left. */
-  join(through: TestPeer): Promise<void>;
+  join(through: TestPeer, asWorker?: boolean): Promise<void>;
   /** SIGKILL; resolves when the process is gone. */
   kill(): Promise<void>;
   /** SIGTERM; resolves when the process is gone. */
@@ -85,6 +85,8 @@ export interface Cluster {
   leader(among?: readonly TestPeer[]): Promise<TestPeer>;
   /** One more peer: joins through this one, or the first. */
   join(through?: TestPeer): Promise<TestPeer>;
+  /** One more peer, which has no `api` and no `kubeconfig`. */
+  joinWorker(...flags: string[]): Promise<TestPeer>;
   /** Flags of a peer that would be one more: for trying to join by hand. */
   flags(name: string): Promise<string[]>;
   /** Ends everything; throws where something is left. */
@@ -121,6 +123,11 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       const made = await add();
       await letIn(made, through);
       return made.peer;
+    },
+    async joinWorker(...more) {
+      const { peer, flags } = await add();
+      await peer.run([...await doorTo(cluster.peer(1), true), ...flags, ...more]);
+      return peer;
     },
     async close() {
       forget(ending);
@@ -230,8 +237,8 @@ async function newPeer(
 }
 
 /** The words that join a cluster through one of its peers. */
-async function doorTo({ listen, kubeconfig }: TestPeer): Promise<string[]> {
-  return ['join', listen, '--token', await makeToken(openClient({ kubeconfig }), tokenMs)];
+async function doorTo({ listen, kubeconfig }: TestPeer, asWorker = false): Promise<string[]> {
+  return ['join', listen, '--token', await makeToken(openClient({ kubeconfig }), tokenMs, asWorker)];
 }
 
 async function flagsOf(
@@ -267,7 +274,7 @@ function createPeerProcess(dir: string, name: string, hostIP: string, listen: st
       started.on('exit', () => clearTimeout(timer));
       started.on('message', () => clearTimeout(timer));
     });
-    api = connectClient(kubeconfig);
+    api = existsSync(kubeconfig) ? connectClient(kubeconfig) : null;
     id = await createNetworkIdentity(dir);
   }
   function end(signal: 'SIGTERM' | 'SIGKILL', ms: number): Promise<void> {
@@ -291,7 +298,7 @@ function createPeerProcess(dir: string, name: string, hostIP: string, listen: st
     id: () => id,
     pid: () => child?.pid ?? 0,
     start: () => run(['start', '--dir', dir]),
-    join: async (through) => run([...await doorTo(through), '--dir', dir]),
+    join: async (through, asWorker) => run([...await doorTo(through, asWorker), '--dir', dir]),
     kill: () => end('SIGKILL', stopTimeoutMs),
     stop: () => end('SIGTERM', stopTimeoutMs),
     async status() {

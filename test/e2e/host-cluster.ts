@@ -18,7 +18,7 @@ export const shoalCommand = [process.execPath, fileURLToPath(new URL('../../runt
 
 export interface HostPeer extends Host {
   readonly kubeconfig: string;
-  /** Runs the peer, by default with `shoal start`, and waits until it serves the API. */
+  /** Runs the peer, by default with `shoal start`, and waits until it serves the API, or runs as a worker. */
   start(command?: readonly string[]): Promise<void>;
   stop(signal?: NodeJS.Signals): Promise<void>;
   /** Asks this host's peer. Throws if kubectl fails. */
@@ -40,6 +40,8 @@ export interface HostCluster {
 export interface HostClusterOptions extends HostsOptions {
   /** Default: Docker. */
   readonly runtime?: 'containerd' | 'docker';
+  /** How many of the last hosts join as workers. */
+  readonly workers?: number;
   /** Further flags for every peer. */
   readonly flags?: readonly string[];
   /** The command to found the cluster with, such as that of an older release. */
@@ -87,9 +89,11 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     const images = docker ? peers.map((each) => makeBusybox(each.docker)) : [];
     const founding = [...shoal, 'start', ...flags, ...await runtimeFlags(first)];
     await Promise.all([...images, options.found?.(first, peers.slice(1), hosts.router) ?? first.start(founding)]);
-    const token = await first.ok([...shoal, 'token', 'create', '--kubeconfig', first.kubeconfig]);
-    const joining = [...shoal, 'join', `${first.ip}:7443`, '--token', token, ...flags];
-    await Promise.all(peers.slice(1).map(async (each) => each.start([...joining, ...await runtimeFlags(each)])));
+    const newToken = (...more: string[]): Promise<string> => first.ok([...shoal, 'token', 'create', ...more, '--kubeconfig', first.kubeconfig]);
+    const workers = peers.slice(peers.length - (options.workers ?? 0));
+    const token = await newToken(), workerToken = workers.length > 0 ? await newToken('--worker') : '';
+    const joining = (peer: HostPeer): string[] => [...shoal, 'join', `${first.ip}:7443`, '--token', workers.includes(peer) ? workerToken : token, ...flags];
+    await Promise.all(peers.slice(1).map(async (each) => each.start([...joining(each), ...await runtimeFlags(each)])));
     await until('all nodes to be ready', async () =>
       (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length, patienceMs);
   } catch (error) {
@@ -124,7 +128,7 @@ export function peerOn(host: Host): HostPeer {
     async start(command = [...shoalCommand, 'start']) {
       const offset = log().length;
       child = host.spawn([...command, '--dir', home, '--name', host.name], logFile).on('exit', () => { child = null; });
-      await until(`the API of ${host.name}`, async () => child === null || log().includes('API on', offset), patienceMs);
+      await until(`the API of ${host.name}`, async () => child === null || /API on|is a worker/.test(log().slice(offset)), patienceMs);
       if (child === null) throw new Error(`the peer on ${host.name} exited:\n${log().slice(offset)}`);
     },
     async stop(signal = 'SIGTERM') {

@@ -9,7 +9,7 @@ const e2e = (...names) => names.map((name) => `test/e2e/${name}.test.ts`);
 const patient = e2e(
   'access', 'aggregation', 'certificates', 'client-node', 'commands', 'dashboard', 'debug', 'drain', 'fuzz', 'helm',
   'jobs', 'join', 'kubectl', 'large-lists', 'minority', 'package', 'recover', 'report-page',
-  'streams-process', 'tokens', 'webhooks',
+  'streams-process', 'tokens', 'webhooks', 'worker',
 );
 
 /** These start first, so that the run doesn't end with one of them alone. */

@@ -17,6 +17,7 @@ import { isOfResource } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { nodeDecision } from './nodes.ts';
 import { ruleAllows } from './rules.ts';
+import { workerMay, workerOf } from './workers.ts';
 
 export interface Decision { readonly allowed: boolean; readonly reason: string }
 
@@ -28,6 +29,8 @@ const openPaths = new Set(['/healthz', '/livez', '/readyz']);
 export function authorize(attributes: Attributes, user: UserInfo, state: State): Decision {
   if (user.groups.includes(mastersGroup)) return { allowed: true, reason: '' };
   if (!isOfResource(attributes) && openPaths.has(attributes.path)) return { allowed: true, reason: '' };
+  const worker = workerOf(user);
+  if (worker !== null && isOfResource(attributes) && workerMay(attributes, worker, state)) return { allowed: true, reason: '' };
   const node = nodeDecision(attributes, user, state);
   if (node?.allowed === true) return node;
   const namespace = isOfResource(attributes) ? attributes.namespace : '', errors: string[] = [];

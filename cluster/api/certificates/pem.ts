@@ -19,3 +19,7 @@ export function pemOf({ type, bytes }: Block): string {
   const lines = encodeBase64Bytes(bytes).match(/.{1,64}/g) ?? [];
   return [`-----BEGIN ${type}-----`, ...lines, `-----END ${type}-----`, ''].join('\n');
 }
+
+export function joinPem(certificates: readonly string[]): string {
+  return certificates.reduce((all, next) => (all === '' ? next : `${all.trimEnd()}\n${next}`), '');
+}

@@ -5,7 +5,10 @@ import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { authorityIn, authorityKey } from '../access/authority.ts';
 import type { Authority } from '../access/authority.ts';
+import { joinPem } from './pem.ts';
 import { readCertificate } from './x509.ts';
+
+export { joinPem };
 
 /** The object at `authorityKey`. Its `data` holds the CA that signs. */
 export interface StoredAuthority extends Secret {
@@ -38,8 +41,11 @@ export interface Trust {
   readonly upcoming?: string | undefined;
 }
 
+/** Trust without the CA's key. */
+export type TrustedCertificates = Omit<Trust, 'authority'> & { readonly authority: Pick<Authority, 'cert'> };
+
 /** The CAs whose client certificates are accepted. */
-export function clientAuthorities({ authority, previous, upcoming }: Trust): readonly string[] {
+export function clientAuthorities({ authority, previous, upcoming }: TrustedCertificates): readonly string[] {
   return [authority.cert, ...previous, ...upcoming === undefined ? [] : [upcoming]];
 }
 
@@ -65,8 +71,4 @@ export function trustIn(state: State): (Trust & { readonly expiresAtMs: number }
 /** The contents of a `ca.crt`. */
 export function caBundle(state: State): string {
   return joinPem([authorityIn(state)?.cert ?? '', ...rotationIn(state)?.previous ?? []]);
-}
-
-export function joinPem(certificates: readonly string[]): string {
-  return certificates.reduce((all, next) => (all === '' ? next : `${all.trimEnd()}\n${next}`), '');
 }

@@ -1,6 +1,7 @@
 // The kubelet's pages. Clients reach them through nodes/NAME/proxy, or on the kubelet's port. That port turns /PATH
 // into /api/v1/nodes/NAME/PATH, so that RBAC sees the subresources that a kubelet checks, such as nodes/metrics.
 
+import { metricsType } from '../../metrics.ts';
 import { isReadyNode } from '../../objects/conditions.ts';
 import type { Node } from '../../objects/types.ts';
 import type { ApiResponse, ApiResult } from '../../protocol/request.ts';
@@ -34,6 +35,12 @@ export function kubeletPortPage(request: Asking['request'], state: Asking['state
   const [, name, path = ''] = /^\/api\/v1\/nodes\/([a-z\d.-]+)(\/.+)$/.exec(request.path) ?? [];
   const node = name !== undefined && isKubeletPath(path) ? get<Node>(state, objectKey(resources.nodes, '', name)) : null;
   return node && kubeletPage({ request, state }, node, path);
+}
+
+/** The answer for a page that a node has rendered, or has failed to. */
+export function pageResponse(path: string, status: number, body: string): ApiResponse {
+  const type = status !== 200 ? 'text/plain' : path.startsWith('/stats') ? 'application/json' : metricsType;
+  return { status, headers: { 'content-type': type }, body };
 }
 
 export const isKubeletPath = (path: string): boolean => pages.has(path.replace(/\/$/, ''));

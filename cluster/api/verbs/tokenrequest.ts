@@ -10,19 +10,19 @@ import { schemaOf } from '../kinds/schema.ts';
 import { metadataOf } from '../write/metadata.ts';
 import { resources } from '../../objects/objects.ts';
 import { respond } from '../output/output.ts';
-import type { ApiContext, ApiResult } from '../../protocol/request.ts';
+import type { ApiResult } from '../../protocol/request.ts';
 import { badRequest, conflict, invalid, isProblem, notFound, problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { rfc3339 } from '../../objects/time.ts';
-import type { KubeObject, Node, ObjectMeta, Pod, StatusCause } from '../../objects/types.ts';
+import type { KubeObject, ObjectMeta, Pod, StatusCause } from '../../objects/types.ts';
 import { answered, decodeBelow } from '../write/write.ts';
-import { accountUserName, apiAudiences, issuer } from '../access/authenticate.ts';
+import { apiAudiences } from '../access/authenticate.ts';
 import { signToken } from '../access/jwt.ts';
 import { keyRingOf } from '../access/keys.ts';
-import type { SigningKey } from '../access/keys.ts';
-import type { State } from '../../state/state.ts';
+import { claimsFor, withNode } from '../access/token-claims.ts';
+import type { Bound } from '../access/token-claims.ts';
 import { isObject } from '../../objects/json.ts';
-import type { Json, JsonObject } from '../../objects/json.ts';
+import type { JsonObject } from '../../objects/json.ts';
 import type { Writing } from '../model/writing.ts';
 
 const schema = schemaOf('io.k8s.api.authentication.v1.TokenRequest');
@@ -69,25 +69,6 @@ export function requestToken(writing: Writing): ApiResult | Problem {
   return answered(respond(201, JSON.stringify(answer), form, warnings));
 }
 
-interface PodTokenRequest {
-  readonly pod: Pod;
-  readonly account: KubeObject;
-  /** Empty for the API's own audiences. */
-  readonly audience: string;
-  readonly expirationSeconds: number;
-  readonly key: SigningKey;
-}
-
-type Issuing = Pick<ApiContext, 'nowWallMs' | 'uid'>;
-
-/** The token of a projected volume, bound to its pod. */
-export function signPodToken(state: State, request: PodTokenRequest, context: Issuing): string {
-  const { pod: { metadata: { name, uid }, spec }, account, audience, expirationSeconds, key } = request;
-  const bound = withNode({ pod: { name, uid } }, state, spec.nodeName ?? '');
-  const audiences = audience === '' ? apiAudiences : [audience];
-  return signToken(claimsFor(account, bound, { audiences, expirationSeconds, boundObjectRef: null }, context), key);
-}
-
 /** What the body says of the account must be what the path says, if it says so. */
 function placeProblem(given: Partial<ObjectMeta>, { route }: Writing): Problem | null {
   const { name = '', namespace = '' } = given;
@@ -120,9 +101,6 @@ function causesOf(seconds: number): readonly StatusCause[] {
   return seconds > secondsMax ? wrong('may not specify a duration larger than 2^32 seconds') : [];
 }
 
-/** What the token goes with: the claims that name it. */
-type Bound = Readonly<Record<string, { readonly name: string; readonly uid?: string }>>;
-
 function boundTo({ state, route }: Writing, reference: Reference | null): Bound | Problem {
   if (reference === null) return {};
   const { apiVersion = '', kind = '', name = '', uid = '' } = reference;
@@ -148,33 +126,8 @@ function boundTo({ state, route }: Writing, reference: Reference | null): Bound 
   return nodeName === '' ? own : withNode(own, state, nodeName);
 }
 
-function withNode(own: Bound, state: State, nodeName: string): Bound {
-  const node = get<Node>(state, objectKey(resources.nodes, '', nodeName));
-  return { ...own, node: { name: nodeName, ...node === null ? {} : { uid: node.metadata.uid } } };
-}
-
 const boundKinds = [
   { kind: 'Pod', plural: 'pods', claim: 'pod', resource: resources.pods },
   { kind: 'Secret', plural: 'secrets', claim: 'secret', resource: resources.secrets },
   { kind: 'Node', plural: 'nodes', claim: 'node', resource: resources.nodes },
 ] as const;
-
-/** A pod's token that asks for this many seconds lives for a year, so that old programs go on. */
-const extendedFrom = 3_607, extendedSeconds = 365 * 24 * 3_600;
-
-function claimsFor(
-  { metadata }: KubeObject, bound: Bound, { audiences, expirationSeconds }: Spec, context: Issuing,
-): JsonObject {
-  const now = Math.floor(context.nowWallMs / 1000), { namespace = '', name, uid } = metadata;
-  const extended = bound['pod'] !== undefined && expirationSeconds === extendedFrom
-    && audiences.every((each) => apiAudiences.includes(each));
-  const own: Record<string, Json> = {
-    namespace, ...bound as Readonly<Record<string, Json>>, serviceaccount: { name, uid },
-    ...extended ? { warnafter: now + expirationSeconds } : {},
-  };
-  const ordered = Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
-  return {
-    aud: audiences, exp: now + (extended ? extendedSeconds : expirationSeconds), iat: now, iss: issuer,
-    jti: context.uid(), 'kubernetes.io': ordered, nbf: now, sub: accountUserName(namespace, name),
-  };
-}

@@ -18,6 +18,7 @@ import type { Keyed } from '../../../cluster/state/query.ts';
 import { awaitedNodes, restoreMarkKey } from '../../../cluster/state/restore.ts';
 import { contentsOf, emptyContents } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { workerTokenIn } from '../../../cluster/workers/tokens.ts';
 import { controllerObject, restoredPod } from './restored-pods.ts';
 import { isDaemonPod, savedNodes } from './saved-nodes.ts';
 
@@ -52,7 +53,7 @@ function restored(saved: State, key: ObjectKey, object: KubeObject): KubeObject 
     case resources.pods: return isDaemonPod(object as Pod) ? null : restoredPod(saved, object as Pod);
     case storage.claims: return restoredClaim(saved, object);
     case resources.leases: return namespace === 'kube-node-lease' ? null : object;
-    case resources.secrets: return namespace === 'kube-system' && tokenFromSecret(object) !== null ? null : object;
+    case resources.secrets: return namespace === 'kube-system' && (tokenFromSecret(object) ?? workerTokenIn(object)) !== null ? null : object;
     // Pods wait for the new one, and so never start with the old CA.
     case resources.configMaps: return name === 'kube-root-ca.crt' ? null : object;
     default: return resource.startsWith('_shoal/') ? null : object;

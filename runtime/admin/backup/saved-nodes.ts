@@ -15,7 +15,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod, userTaints } from './restored-pods.ts';
 
 /** Labels that describe the machine, and that a peer sets itself. */
-const machineLabel = /^((beta\.)?kubernetes\.io\/(hostname|os|arch)|shoal\.dev\/runtime)$/;
+const machineLabel = /^((beta\.)?kubernetes\.io\/(hostname|os|arch)|shoal\.dev\/(runtime|worker))$/;
 
 export const isDaemonPod = (pod: Pod): boolean =>
   controllerOf(pod)?.kind === 'DaemonSet' && controllerOf(pod)?.apiVersion === 'apps/v1';

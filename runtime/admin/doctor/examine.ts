@@ -39,7 +39,8 @@ export async function examine(dir: string, settings: Settings, member: string | 
   return [...findings.flat(), checkDirectory(dir, settings), checkDisk(dir)];
 }
 
-async function checkPorts(dir: string, { listen, apiHosts, apiPort }: Settings): Promise<Finding[]> {
+async function checkPorts(dir: string, { listen, apiHosts, apiPort, role }: Settings): Promise<Finding[]> {
+  if (role === 'worker') return [];
   const { ok, fail } = findingsOf('ports');
   const running = runningPeer(dir) === null ? null : readSettings(dir);
   const ownPorts = running === null ? [] : [portOf(running.listen), running.apiPort];

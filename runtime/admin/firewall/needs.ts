@@ -20,12 +20,11 @@ export interface FirewallNeeds {
 
 /** A running cluster can switch its pod network, so the ports of all tunnels are included. */
 export function neededPorts(
-  { listen, apiPort, runtime }: Pick<Settings, 'listen' | 'apiPort' | 'runtime'>, storesCopies: boolean = engineProblem() === null,
+  { listen, apiPort, runtime, role }: Pick<Settings, 'listen' | 'apiPort' | 'runtime' | 'role'>, storesCopies: boolean = engineProblem() === null,
 ): Port[] {
   const port = (protocol: Port['protocol'], purpose: string, first: number, last = first): Port => ({ protocol, first, last, purpose });
   return [
-    port('tcp', 'peers', Number(listen.split(':').at(-1))),
-    port('tcp', 'Kubernetes API', apiPort),
+    ...role === 'worker' ? [] : [port('tcp', 'peers', Number(listen.split(':').at(-1))), port('tcp', 'Kubernetes API', apiPort)],
     port('udp', 'VXLAN', vxlanPort),
     port('udp', 'WireGuard', wireguardPort),
     ...runtime === 'process' ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)] : [],

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { issueLeaf } from '../../../cluster/api/certificates/leaf.ts';
 import type { Leaf } from '../../../cluster/api/certificates/leaf.ts';
 import { newAuthority, newKeyPair } from '../../../cluster/api/certificates/selfsigned.ts';
+import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 
 /** PEM texts. */
 export interface KeyPair { readonly cert: string; readonly key: string }
@@ -15,7 +16,7 @@ const day = 86_400_000;
 /** A machine may have founded its cluster with its clock ahead, by a time zone or two. */
 const backdateMs = day;
 /** Leaves are issued anew this often by whoever runs that long. */
-export const renewalMs = 30 * day;
+export const renewalMs = certificateLimits.renewalMs;
 
 /** A new self-signed authority for one cluster. */
 export async function createAuthority(cluster: string): Promise<KeyPair> {

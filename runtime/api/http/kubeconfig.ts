@@ -10,7 +10,7 @@ export interface KubeconfigPeer { readonly name: string; readonly server: string
 
 /** Writes `path` with mode 0600; the current context is the first peer's. */
 export function writeKubeconfig(
-  path: string, ca: string, user: KeyPair, peers: readonly KubeconfigPeer[], current: string,
+  path: string, ca: string, user: KeyPair, peers: readonly KubeconfigPeer[], current: string, userName = 'admin',
 ): void {
   const base64 = (text: string): string => Buffer.from(text).toString('base64');
   const config = {
@@ -19,10 +19,10 @@ export function writeKubeconfig(
       name, cluster: { server, 'certificate-authority-data': base64(ca) },
     })),
     users: [{
-      name: 'admin',
+      name: userName,
       user: { 'client-certificate-data': base64(user.cert), 'client-key-data': base64(kubeconfigKey(user.key)) },
     }],
-    contexts: peers.map(({ name }) => ({ name, context: { cluster: name, user: 'admin' } })),
+    contexts: peers.map(({ name }) => ({ name, context: { cluster: name, user: userName } })),
   };
   replaceFile(path, stringify(config));
 }

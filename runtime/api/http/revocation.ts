@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { parseToken } from '../../../cluster/api/access/jwt.ts';
 import { clientAuthorities } from '../../../cluster/api/certificates/trust.ts';
-import type { Trust } from '../../../cluster/api/certificates/trust.ts';
+import type { TrustedCertificates } from '../../../cluster/api/certificates/trust.ts';
 import { verifyChain } from '../certificate-chain.ts';
 
 export interface Revocations {
@@ -21,13 +21,13 @@ export function owningPeer({ subject }: X509Certificate): string | null {
   return /^OU=shoal:peer:(\w+)$/m.exec(subject)?.[1] ?? null;
 }
 
-export function revocationsOf(trust: Trust, members: readonly string[], tokenKeys: readonly string[]): Revocations {
+export function revocationsOf(trust: TrustedCertificates, peers: readonly string[], tokenKeys: readonly string[]): Revocations {
   const authorities = clientAuthorities(trust).map((pem) => new X509Certificate(pem));
   const wasRotated = trust.crossSigned.length > 0;
   return {
     isCertificateRevoked(certificate) {
       const peer = owningPeer(certificate);
-      if (peer !== null && !members.includes(peer)) return true;
+      if (peer !== null && !peers.includes(peer)) return true;
       // TLS verified it against the CAs of the time when the connection was accepted.
       return wasRotated && !authorities.some(({ publicKey }) => certificate.verify(publicKey));
     },

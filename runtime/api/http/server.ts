@@ -8,6 +8,7 @@
 import { createSecureServer } from 'node:http2';
 import type { Http2SecureServer } from 'node:http2';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { requestId } from '../../../cluster/ids.ts';
 import type { RequestId } from '../../../cluster/ids.ts';
@@ -45,9 +46,13 @@ export interface ServerOptions {
   readonly kubeletOf?: string;
 }
 
+type TlsOptions = Omit<ServerOptions, 'host' | 'port'>;
+
 export interface Clients extends ClientsPort {
   /** Serves one address until `close`; may be called for several. Errors (a port in use) reject. */
   listen(options: ServerOptions): Promise<void>;
+  /** Like `listen`, for a caller that listens itself: the result takes its connections. */
+  acceptor(options: TlsOptions): (socket: Socket) => void;
   /** Shows new clients this certificate. */
   renew(ca: string, serving: KeyPair): void;
   /** Refuses revoked credentials from now on, and breaks off the watches and streams that were opened with them. */
@@ -174,6 +179,21 @@ export function createClients(
     return () => { if (open.has(id)) deliver({ type: 'request-drained', id, bytes }); };
   }
 
+  function newServer(options: TlsOptions): Http2SecureServer {
+    const secure = secureServer(options, options.kubeletOf === undefined ? serve : asKubelet(options.kubeletOf, serve));
+    secure.maxConnections = limits.clientConnectionsMax;
+    secure.on('secureConnection', (socket) => {
+      connections.add(socket);
+      idle.add(socket);
+      socket.on('close', () => connections.delete(socket));
+      socket.on('error', () => socket.destroy());
+    });
+    secure.on('session', (session) => tendSession(session, callers.isKnown, idleMs));
+    secure.on('tlsClientError', () => undefined);
+    secure.on('sessionError', () => undefined);
+    return secure;
+  }
+
   function destroy(id: RequestId): void {
     open.get(id)?.destroy();
     // Not from inside a call into the port.
@@ -234,18 +254,13 @@ export function createClients(
       open.get(id)?.end();
       open.delete(id);
     },
+    acceptor(options) {
+      const secure = newServer(options);
+      servers.push(secure);
+      return (socket) => void secure.emit('connection', socket);
+    },
     async listen(options) {
-      const secure = secureServer(options, options.kubeletOf === undefined ? serve : asKubelet(options.kubeletOf, serve));
-      secure.maxConnections = limits.clientConnectionsMax;
-      secure.on('secureConnection', (socket) => {
-        connections.add(socket);
-        idle.add(socket);
-        socket.on('close', () => connections.delete(socket));
-        socket.on('error', () => socket.destroy());
-      });
-      secure.on('session', (session) => tendSession(session, callers.isKnown, idleMs));
-      secure.on('tlsClientError', () => undefined);
-      secure.on('sessionError', () => undefined);
+      const secure = newServer(options);
       await new Promise<void>((done, fail) => {
         secure.once('error', fail);
         secure.listen({ host: options.host, port: options.port, backlog }, () => {
@@ -284,7 +299,7 @@ const asKubelet = (node: string, serve: Serve): Serve => (exchange, upgrade) => 
 };
 
 /** HTTP/2, HTTP/1.1 and its upgrades, all as exchanges. */
-function secureServer(options: ServerOptions, serve: Serve): Http2SecureServer {
+function secureServer(options: TlsOptions, serve: Serve): Http2SecureServer {
   const secure = createSecureServer({
     allowHTTP1: true, requestCert: true, rejectUnauthorized: false,
     ca: options.ca, cert: options.serving.cert, key: options.serving.key, minVersion: 'TLSv1.2',

@@ -15,6 +15,8 @@ export interface StrangersOptions {
   readonly counters: NetworkCounters;
   connectionsOf(peer: PeerId): readonly Connection[];
   isMember(peer: RemotePeer): boolean;
+  /** Workers come through the door too, but take up no room in it. */
+  isWorker(peer: PeerId): boolean;
   onFrame(from: PeerId, frame: Uint8Array): void;
   /** A peer that we had dialled to join through is gone. */
   onDoorClosed(peer: PeerId): void;
@@ -36,6 +38,8 @@ export interface Strangers {
   decided(connection: Connection): Promise<void>;
   streamOpened(stream: Stream, connection: Connection): void;
   send(to: PeerId, frame: Uint8Array): void;
+  /** The connection now links a worker and a member, so it has no time limit. */
+  linked(connection: Connection): void;
   /** Members may have become strangers' equals: those are left alone from now on. */
   membersChanged(): void;
   tend(): void;
@@ -51,10 +55,12 @@ interface Talk { readonly link: Link; opening: boolean }
 export function createStrangers(options: StrangersOptions): Strangers {
   const visits = new Map<Connection, Visit>();
   const talks = new Map<PeerId, Talk>();
+  const unknown = new Set<Connection>(), doors = new WeakSet<Connection>();
 
   function note(peer: PeerId): void {
-    for (const [connection, visit] of visits) {
-      if (idOf(connection.remotePeer) !== peer) continue;
+    for (const connection of options.connectionsOf(peer)) {
+      const visit = visits.get(connection);
+      if (visit === undefined) continue;
       visit.lastMs = performance.now();
       visit.spoke = true;
     }
@@ -63,7 +69,7 @@ export function createStrangers(options: StrangersOptions): Strangers {
     const known = talks.get(peer);
     if (known !== undefined) return known;
     // What a door says of all members is long; what a guest says is not.
-    const isDoor = [...visits].some(([{ remotePeer }, { door }]) => door && idOf(remotePeer) === peer);
+    const isDoor = options.connectionsOf(peer).some((connection) => doors.has(connection));
     const link = createLink({
       frameBytesMax: isDoor ? limits.doorFrameBytesMax : limits.joinFrameBytesMax,
       sentFrameBytesMax: limits.doorFrameBytesMax, queueBytesMax: limits.joinQueueBytesMax, keepalive: false,
@@ -94,15 +100,19 @@ export function createStrangers(options: StrangersOptions): Strangers {
   function endVisit(connection: Connection): void {
     visits.get(connection)?.ended.resolve();
     visits.delete(connection);
+    unknown.delete(connection);
   }
   function overdue(visit: Visit, nowMs: number): boolean {
     const silenceMsMax = visit.spoke || visit.door ? limits.joinSilenceMsMax : limits.strangerSilenceMsMax;
     return nowMs - visit.lastMs > silenceMsMax || nowMs - visit.sinceMs > limits.joinDurationMsMax;
   }
   return {
-    hasRoom: () => visits.size < limits.strangersMax,
+    hasRoom: () => unknown.size < limits.strangersMax,
     connectionOpened(connection) {
-      if (visits.size >= limits.strangersMax) return hangUp(connection);
+      if (!options.isWorker(idOf(connection.remotePeer))) {
+        if (unknown.size >= limits.strangersMax) return hangUp(connection);
+        unknown.add(connection);
+      }
       const nowMs = performance.now();
       const ended = Promise.withResolvers<void>();
       visits.set(connection, { sinceMs: nowMs, lastMs: nowMs, spoke: false, door: false, ended });
@@ -114,14 +124,15 @@ export function createStrangers(options: StrangersOptions): Strangers {
       if (options.connectionsOf(peer).length > 0) return;
       talks.get(peer)?.link.close();
       talks.delete(peer);
-      if (visit === undefined) return;
-      options.forget(connection.remotePeer);
-      if (visit.door) options.onDoorClosed(peer);
+      if (!options.isMember(connection.remotePeer)) options.forget(connection.remotePeer);
+      if (visit?.door === true) options.onDoorClosed(peer);
     },
     dialled(connection) {
       const visit = visits.get(connection);
       if (visit !== undefined) visit.door = true;
+      doors.add(connection);
     },
+    linked: endVisit,
     async decided(connection) {
       const visit = visits.get(connection);
       if (visit?.door === true) await visit.ended.promise;

@@ -43,13 +43,13 @@ const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '', p
 /** `prepare` gets each peer before its first start. `founding` is the command of the first. */
 export async function startDatabaseCluster(
   prepare?: (peer: HostPeer) => unknown,
-  { shoal = shoalCommand, founding = ['start'], lan = 0 } = {},
+  { shoal = shoalCommand, founding = ['start'], lan = 0, workers = 0 } = {},
 ): Promise<DatabaseCluster> {
   const problem = engineProblem() ?? (postgresBin === '' ? 'install the package postgresql' : null);
   if (problem !== null) throw new Error(problem);
   const flags = ['--runtime', 'process'];
   const cluster = await startHostCluster({
-    lans: [lan, lan, lan], docker: false, flags, shoal,
+    lans: Array.from({ length: 3 + workers }, () => lan), workers, docker: false, flags, shoal,
     found(first, others) {
       for (const peer of [first, ...others]) prepare?.(peer);
       return first.start([...shoal, ...founding, ...flags]);

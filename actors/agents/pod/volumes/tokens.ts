@@ -2,7 +2,7 @@
 // A worker has them signed by a member.
 
 import { keyRingOf, tokenKeysKey } from '../../../../cluster/api/access/keys.ts';
-import { signPodToken } from '../../../../cluster/api/verbs/tokenrequest.ts';
+import { signPodToken } from '../../../../cluster/api/access/token-claims.ts';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 import { accountKey, accountName, wantsToken } from '../../../../cluster/objects/service-account.ts';
 import type { ServiceAccount } from '../../../../cluster/objects/service-account.ts';

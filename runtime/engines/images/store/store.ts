@@ -19,7 +19,7 @@ import { writeArchive } from './write-archive.ts';
 export interface StoreOptions extends BlobOptions, Pick<ServeOptions, 'node' | 'lender'> {
   readonly architecture: string;
   state(): State;
-  identity(): NodeIdentity;
+  identity(): NodeIdentity | Promise<NodeIdentity>;
 }
 
 /** Gives the engine an archive. `archive` takes the name that the image is to have there. */

@@ -1,0 +1,78 @@
+// Links between a worker and a member, on real sockets.
+
+import { generateKeyPair } from '@libp2p/crypto/keys';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { limits } from '../../cluster/limits.ts';
+import { createNetwork } from '../../runtime/replication/libp2p.ts';
+import { until } from '../e2e/cluster.ts';
+
+const running = [], text = (frame: Uint8Array): string => Buffer.from(frame).toString();
+test.after.each(() => Promise.all(running.splice(0).map((network) => network.close())));
+
+async function start(options: object) {
+  const events = [], network = await createNetwork({ privateKey: await generateKeyPair('Ed25519'), deliver: (event) => events.push(event), ...options });
+  running.push(network);
+  const of = (type: string) => events.filter((event) => event.type === type);
+  return { ...network, of, next: (type: string, count = 1) => until(type, () => of(type)[count - 1], 30_000) };
+}
+
+const startMember = () => start({ listen: ['127.0.0.1:0'] });
+
+async function call(member, options = {}) {
+  const caller = await start({ listen: [], hasFeed: false, ...options });
+  caller.dial(member.addresses()[0]);
+  await caller.next('dialled');
+  return caller;
+}
+
+async function attach(member, worker): Promise<void> {
+  const heard = member.of('join-message').length;
+  worker.workers.open(member.peerId);
+  worker.sendJoin(member.peerId, Buffer.from('attach'));
+  await member.next('join-message', heard + 1);
+  member.workers.open(worker.peerId);
+}
+
+test('frames go both ways on the connection that the worker opened, and the last ones arrive before it closes', async () => {
+  const member = await startMember(), worker = await call(member);
+  await attach(member, worker);
+  member.workers.send(worker.peerId, new Uint8Array(limits.messageBytesMax));
+  assert.is((await worker.next('worker-message')).frame.length, limits.messageBytesMax);
+  worker.workers.send(member.peerId, Buffer.from('beat'));
+  assert.is(text((await member.next('worker-message')).frame), 'beat');
+  member.workers.send(worker.peerId, Buffer.from('goodbye'));
+  member.workers.close(worker.peerId);
+  assert.is((await worker.next('disconnected')).peer, member.peerId);
+  assert.is(text(worker.of('worker-message')[1].frame), 'goodbye');
+  assert.equal(member.of('disconnected'), []);
+});
+
+test('a member hears nothing on a link that it has not opened, and no worker on the protocol of members', async () => {
+  const member = await startMember(), stranger = await call(member), worker = await call(member, { hasFeed: true });
+  stranger.workers.open(member.peerId);
+  stranger.workers.send(member.peerId, Buffer.from('unasked'));
+  await attach(member, worker);
+  worker.setMembers([{ id: member.peerId, addresses: [] }]);
+  worker.send(member.peerId, Buffer.from('vote'));
+  worker.publish(Buffer.from('entries'));
+  assert.is((await member.next('disconnected')).peer, worker.peerId);
+  assert.equal(['worker-message', 'message', 'feed'].flatMap(member.of), []);
+});
+
+test('a worker gets in while strangers fill the room, and its new connection replaces the old one', async () => {
+  const member = await startMember(), privateKey = await generateKeyPair('Ed25519');
+  const old = await call(member, { privateKey });
+  member.workers.expect((peer) => peer === old.peerId);
+  await attach(member, old);
+  const strangers = await Promise.all(Array.from({ length: limits.strangersMax }, () => call(member)));
+  for (const stranger of strangers) stranger.sendJoin(member.peerId, Buffer.from('hello'));
+  await member.next('join-message', 1 + strangers.length);
+  const restarted = await call(member, { privateKey });
+  await member.next('disconnected');
+  await attach(member, restarted);
+  member.workers.send(restarted.peerId, Buffer.from('welcome'));
+  assert.is(text((await restarted.next('worker-message')).frame), 'welcome');
+});
+
+test.run();

@@ -1,0 +1,3 @@
+// Names that have left this module.
+
+export { signPodToken } from '../../../../../../cluster/api/access/token-claims.ts';
