@@ -52,17 +52,18 @@ interface Session {
   readonly timing: Timing;
   readonly machines: readonly Machine[];
   readonly cluster: ClusterAccess;
-  readonly saved: SavedCluster | null;
+  saved: SavedCluster | null;
+  /** Through the saved contexts that answer. They come first, because they cost the machines least. */
+  local: readonly Route[];
 }
 
 /** The caller closes the connections. */
 export async function addMachines(destinations: readonly string[], options: AddOptions): Promise<Added> {
   const { print, timing = addLimits } = options;
   const saved = readSavedCluster(options.kubeconfig, options.cluster), machines = await surveyAll(destinations, options);
-  const local = await localRoutes(saved, options);
-  const cluster = accessCluster(() => [...remoteRoutes(machines), ...local], timing.pollMs, print);
-  const session = { options, timing, machines, cluster, saved };
-  refuseMixedClusters(session, local.length > 0);
+  const cluster = accessCluster(() => [...session.local, ...remoteRoutes(machines)], timing.pollMs, print);
+  const session: Session = { options, timing, machines, cluster, saved, local: await localRoutes(saved, options) };
+  refuseMixedClusters(session);
   const steps = await planAll(session);
 
   const changes = steps.map(({ machine, plan }) => ({ machine, lines: describePlan(machine.survey, plan, options.cluster, options.worker) }));
@@ -71,15 +72,13 @@ export async function addMachines(destinations: readonly string[], options: AddO
       : [`On ${connection.destination}:`, ...lines].join('\n  - '));
   }
   if (changes.some(({ lines }) => lines.length > 0)) await options.confirm();
+  await saveKubeconfig(session, true);
 
   for (const [index, { machine, plan }] of steps.entries()) {
     const rest = steps.slice(index + 1).filter((step) => step.plan.peer !== 'keep').map((step) => step.machine.connection.destination);
     await on(machine.connection.destination, () => carryOut(session, machine, plan), rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '');
-    // A later failure must not leave a new cluster without a kubeconfig.
-    if (plan.peer === 'create') await saveKubeconfig(session, true);
   }
-  const hadMember = steps.some(({ machine, plan }) => plan.peer !== 'join' && memberOf(machine) !== null);
-  return { ...await saveKubeconfig(session, hadMember), status: await cluster.status() };
+  return { ...await saveKubeconfig(session, false), status: await cluster.status() };
 }
 
 async function on<T>(destination: string, work: () => T | Promise<T>, more = ''): Promise<T> {
@@ -123,7 +122,7 @@ async function localRoutes(saved: SavedCluster | null, { kubeconfig, runLocally 
   return contexts.flat().map((context) => (args) => runLocally([...args, '--kubeconfig', kubeconfig, '--context', context]));
 }
 
-function refuseMixedClusters({ machines, saved, options }: Session, savedAnswers: boolean): void {
+function refuseMixedClusters({ machines, saved, local, options }: Session): void {
   const members = machines.map((machine) => ({ destination: machine.connection.destination, member: memberOf(machine) }))
     .flatMap(({ destination, member }) => member === null ? [] : [{ destination, ...member.access }]);
   const [first] = members;
@@ -131,7 +130,7 @@ function refuseMixedClusters({ machines, saved, options }: Session, savedAnswers
   const stranger = members.find(({ ca }) => !sharesAuthority(ca, first.ca));
   if (stranger !== undefined) throw new Error(`${first.destination} and ${stranger.destination} are members of different clusters`);
   // After `shoal certs rotate`, the saved cluster has the same members, and its CA works no more.
-  if (saved === null || sharesAuthority(saved.ca, first.ca) || (!savedAnswers && saved.servers.has(`${options.cluster}/${first.name}`))) return;
+  if (saved === null || sharesAuthority(saved.ca, first.ca) || (local.length === 0 && saved.servers.has(`${options.cluster}/${first.name}`))) return;
   throw new Error(`${first.destination} is a member of another cluster than "${options.cluster}" in ${options.kubeconfig}; `
     + 'give that cluster a name of its own with --cluster');
 }
@@ -173,6 +172,8 @@ async function carryOut(session: Session, machine: Machine, plan: Plan): Promise
     if (address === null) await installService(connection, command, null, relay);
     else await cluster.withToken(options.worker, (token) => installService(connection, command, { address, token }, relay));
     machine.survey = await surveyMachine(connection, options.dir, report);
+    // A later failure must not leave a new cluster without a kubeconfig.
+    if (plan.peer === 'create') await saveKubeconfig(session, true);
   }
   const node = machine.survey.settings?.name ?? '', version = machine.survey.shoal?.version;
   const problem = await cluster.awaitHealthy((status) => problemOf(status, node, version),
@@ -199,11 +200,14 @@ async function joinAddress({ cluster, machines, saved, options }: Session, newco
 }
 
 /** A member's credential is revoked when it leaves, so a newcomer's doesn't replace the saved one. */
-async function saveKubeconfig({ machines, saved, options }: Session, renews: boolean): Promise<Omit<Added, 'status'>> {
+async function saveKubeconfig(session: Session, renews: boolean): Promise<Omit<Added, 'status'>> {
+  const { machines, saved, options } = session;
   const { kubeconfig, cluster } = options, members = machines.flatMap((machine) => memberOf(machine) ?? []), [first] = members;
   if (first === undefined) return { isCurrentContext: saved?.isCurrent === true, unreachable: null };
   const { ca, user } = first.access, servers = await chooseServers(cluster, members, saved), main = servers.get(cluster);
   const isCurrentContext = saveCluster(kubeconfig, cluster, { ca, servers, user: renews ? user : null });
+  session.saved = readSavedCluster(kubeconfig, cluster);
+  session.local = await localRoutes(session.saved, options);
   const works = main === undefined || saved?.servers.get(cluster)?.hasProxy === true || await answers(main, ca);
   return { isCurrentContext, unreachable: works ? null : main.url };
 }
