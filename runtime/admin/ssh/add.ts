@@ -117,7 +117,8 @@ const remoteRoutes = (machines: readonly Machine[]): Route[] => machines
     connection.run([shoal?.path ?? '', ...args, '--kubeconfig', `${dir}/kubeconfig`].map(quote).join(' ')));
 
 async function localRoutes(saved: SavedCluster | null, { kubeconfig, runLocally }: AddOptions): Promise<Route[]> {
-  const contexts = await Promise.all([...saved?.servers ?? []].map(async ([context, server]) =>
+  const distinct = [...saved?.servers ?? []].filter(([, { url }], index, all) => all.findIndex(([, other]) => other.url === url) === index);
+  const contexts = await Promise.all(distinct.map(async ([context, server]) =>
     server.hasProxy === true || await answers(server, saved?.ca ?? '') ? [context] : []));
   return contexts.flat().map((context) => (args) => runLocally([...args, '--kubeconfig', kubeconfig, '--context', context]));
 }

@@ -6,7 +6,7 @@ import { isIPv6 } from 'node:net';
 import { connect } from 'node:tls';
 import { parse } from 'yaml';
 import { limits } from '../../../cluster/limits.ts';
-import { listAt, textAt, at } from '../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { ClusterEntries, SavedCluster, Server } from './user-kubeconfig.ts';
 
 export interface MemberAccess {
@@ -50,8 +50,14 @@ export async function chooseServers(
   cluster: string, members: readonly Member[], saved: SavedCluster | null, isUp: typeof answers = answers,
 ): Promise<Map<string, Server>> {
   const ca = members[0]?.access.ca ?? '', urls = new Map(members.flatMap(({ access }) => [...access.urls]));
+  const probes = new Map<string, Promise<boolean>>();
+  function probe(server: Server): Promise<boolean> {
+    const key = `${server.url} ${server.tlsName}`, result = probes.get(key) ?? isUp(server, ca);
+    probes.set(key, result);
+    return result;
+  }
   async function firstUp(candidates: readonly (Server | undefined)[], fallback: Server): Promise<Server> {
-    const known = candidates.filter((server) => server !== undefined), up = await Promise.all(known.map((server) => isUp(server, ca)));
+    const known = candidates.filter((server) => server !== undefined), up = await Promise.all(known.map(probe));
     return known[up.indexOf(true)] ?? fallback;
   }
   const servers = new Map(await Promise.all([...urls].map(async ([node, url]) => {
