@@ -129,7 +129,10 @@ function find(target: Json, path: readonly string[]): Json | undefined {
 const missing = (path: readonly string[]): PatchRefusal =>
   refuse(`the path /${path.join('/')} does not exist`);
 
-/** `insert`: between the items of a list, and as a new field; else only in the place of what is there. */
+/**
+ * `insert`: between the items of a list; else in the place of one. A missing field is added either way: Kubernetes
+ * departs from the RFC here, and clients such as the CSI snapshotter rely on that.
+ */
 function put(
   target: Json, path: readonly string[], value: Json, insert: boolean, own: Own,
 ): Json | PatchRefusal {
@@ -138,7 +141,7 @@ function put(
   if (typeof target !== 'object' || target === null) return missing(path);
   if (isObject(target)) {
     const known = Object.hasOwn(target, head);
-    if (head === '__proto__' || (!known && !(last && insert))) return missing(path);
+    if (head === '__proto__' || (!known && !last)) return missing(path);
     const next = last ? value : put(target[head] ?? null, rest, value, insert, own);
     if (isPatchRefusal(next)) return next;
     const fields = ownFields(target, own);
