@@ -55,6 +55,8 @@ const lookEveryMs = 250;
 const phaseMsMax = 15 * 60_000;
 /** Before machines die, how long nothing happens but what a cluster at rest does. */
 const restMs = 30_000;
+/** With workers, traffic at rest is counted once the pods' Events and the nodes' first probes are written. */
+const settleMs = 10_000, workersRestMs = 10_000;
 /** How fast workers are switched on. */
 const workersPerSecond = 100;
 const zones = 3;
@@ -95,7 +97,8 @@ export function runScale(options: ScaleOptions): World {
   phase('every Node is Ready', () => countReady(world) === peers);
   deploy(world, pods);
   phase(`${pods} pods run`, () => countRunning(world) === pods);
-  rest('at rest', world.heap.nowMs() + restMs);
+  if (meter !== null) rest('the last writes arrive', world.heap.nowMs() + settleMs);
+  rest('at rest', world.heap.nowMs() + (meter === null ? restMs : workersRestMs));
   const leader = world.machines.filter(({ life }) => life?.peer.log().ready);
   if (meter === null) {
     const dead = [...leader, ...drawLearners(world, options.oneInDies)];
@@ -106,7 +109,7 @@ export function runScale(options: ScaleOptions): World {
     const zone = world.machines.filter(({ number, life }) => life !== null && zoneOf(number) === zoneOf(leader[0]?.number ?? 0));
     die(`the ${zone.length} machines of its zone die`, zone);
   }
-  rest(`at rest until ${options.minutes} minutes are over`, options.minutes * 60_000);
+  if (meter === null) rest(`at rest until ${options.minutes} minutes are over`, options.minutes * 60_000);
   return world;
 }
 

@@ -25,7 +25,7 @@ export function scaleCommand(): Command {
     .option('--members <n>', 'let all but N nodes join as workers, and kill the leader and then its zone', integer(3, limits.membersMax))
     .option('--pods <n>', 'number of pods', integer(1, podsMax), 10_000)
     .option('--one-in-dies <n>', 'kill one node in N, as well as the leader', integer(2, peersMax), 50)
-    .option('--minutes <n>', 'minimum simulated minutes', minutes, 10)
+    .option('--minutes <n>', 'minimum simulated minutes, without --members', minutes, 10)
     .action(scale);
 }
 

@@ -66,7 +66,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
 
   function review(): void {
     const node = ownNode(), stored = node && reportOf(node), broken = tracker.broken();
-    const unheard = rounds.unheard >= pathLimits.unheardRounds, isQuiet = tracker.paths.size === 0 && !unheard;
+    const unheard = rounds.unheard >= pathLimits.unheardRounds, isQuiet = !unheard && tracker.paths.values().every(({ fault }) => fault === null);
     const others = isQuiet ? [] : probersIn(services.state()).all
       .filter((other) => other.node !== name && services.liveness(other.peer).status !== 'dead');
     const found = isQuiet ? healthy : standingOf(name, { broken, unheard, others, stored });

@@ -4,7 +4,6 @@ import { setup } from 'xstate';
 import { splitKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
-import { networkConfigKey } from '../../../cluster/objects/network-config.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Concerns } from '../../../cluster/state/concerns.ts';
@@ -13,7 +12,7 @@ import type { Change } from '../../../cluster/state/types.ts';
 import { startRoot } from '../../root.ts';
 import type { PeerServices } from '../../services.ts';
 import type { Agent, Reachability } from '../agent.ts';
-import { changesPlan, networkPlan } from './plan.ts';
+import { changesSharedPart, networkPlan } from './plan.ts';
 import { changesRules } from './policy.ts';
 import type { PodTest } from './policy.ts';
 import { createPortReport } from './port-report.ts';
@@ -63,11 +62,8 @@ export function createPodNetworkAgent(services: PeerServices, paths?: Reachabili
 
   function affectsPlan({ pods, networkPolicies, floatingIps }: Concerns, changes: readonly Change[]): boolean {
     if (pods.has(name) || networkPolicies === true || floatingIps === true) return true;
-    return changes.some((change) => {
-      const { resource } = splitKey(change.key);
-      if (resource === resources.pods) return tests.length > 0 && changesRules(tests, change);
-      return resource === resources.nodes ? changesPlan(change) : change.key === networkConfigKey;
-    });
+    return changesSharedPart(changes)
+      || (tests.length > 0 && changes.some((change) => splitKey(change.key).resource === resources.pods && changesRules(tests, change)));
   }
 
   return {

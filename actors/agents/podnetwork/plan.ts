@@ -1,7 +1,7 @@
 // Derives a node's network plan from the cluster state.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { objectKey } from '../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
@@ -44,8 +44,12 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
   };
 }
 
-/** Most changes of a Node, such as of its conditions, don't. */
-export function changesPlan({ type, object, previous }: Change): boolean {
+/** Whether the part of the plan that is the same on all nodes is out of date. Simulated peers share the answer. */
+export const changesSharedPart = memoize((changes: readonly Change[]): boolean => changes.some((change) =>
+  (splitKey(change.key).resource === resources.nodes ? changesNode(change) : change.key === networkConfigKey)));
+
+/** Most changes of a Node, such as of its conditions, don't concern the plan. */
+function changesNode({ type, object, previous }: Change): boolean {
   if (type === 'DELETED' || previous === null) return true;
   const part = (node: Node): unknown => [networkNode(node), node.spec?.podCIDR, [...portsOfNode(node, defaultNetworkAccess)], pathInputs(node)];
   return !sameContent(part(previous as Node), part(object as Node));

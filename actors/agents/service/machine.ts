@@ -49,7 +49,8 @@ export function createServiceActor(
     changes({ services: keys }) {
       if (keys.size > 0) actor.send({ type: 'changed', keys: [...keys] });
     },
-    reset() { actor.send({ type: 'all' }); },
+    // The loss of a zone reports thousands of nodes at once.
+    reset() { if (!actor.snapshot().context.all) actor.send({ type: 'all' }); },
     stop() { actor.stop(); },
   };
 }

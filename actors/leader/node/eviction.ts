@@ -28,9 +28,10 @@ import { isRestarting } from '../../../cluster/objects/outages.ts';
 import { timingsKey } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../services.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
+import { countNotReady } from './failed-checks.ts';
 import { createFailover } from './failover.ts';
 import type { Failover } from './failover.ts';
-import { readyStatus, taintNotReady, taintUnreachable } from './lifecycle.ts';
+import { taintNotReady, taintUnreachable } from './lifecycle.ts';
 
 export { tolerates };
 
@@ -144,6 +145,6 @@ export function evictionDueMs(pod: Pod, taints: readonly Taint[], nowWallMs: num
 /** Too many nodes are down for their pods to find a place elsewhere. */
 function isDisrupted(state: State): boolean {
   const nodes = list<Node>(state, resources.nodes);
-  const down = nodes.filter((node) => readyStatus(node) !== 'True').length;
+  const down = countNotReady(nodes);
   return down === nodes.length || (down > 2 && down * 100 >= nodes.length * limits.disruptedNodesPercent);
 }

@@ -2,6 +2,7 @@
 // be serving its pods, and the check may be wrong, so nothing here may take an application down.
 
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { failedChecksOf } from '../../../cluster/objects/node-checks.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -17,8 +18,11 @@ import { hasReadyReplicaElsewhere } from './last-replicas.ts';
 /** A fault of most nodes has a common cause, which moving pods would not escape. */
 export function areMostNodesDown(state: State): boolean {
   const nodes = list<Node>(state, resources.nodes);
-  return nodes.filter((node) => !isReadyNode(node)).length * 2 > nodes.length;
+  return countNotReady(nodes) * 2 > nodes.length;
 }
+
+/** It is asked for each pod of each failed node. */
+export const countNotReady = memoize((nodes: readonly Node[]): number => nodes.filter((node) => !isReadyNode(node)).length);
 
 /** The least time for which the pod's default tolerations last. A pod that never started has nothing to lose. */
 export function checkGraceSeconds(state: State, pod: Pod, node: Node): number {
