@@ -2,6 +2,8 @@
 // replicated claims it asks the engine once for leftovers, and writes nothing.
 
 import { splitKey } from '../../../cluster/ids.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import type { Change } from '../../../cluster/state/types.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/storage.ts';
@@ -19,6 +21,10 @@ import { emptyMemory, inheritedMemory } from './view.ts';
 import type { Memory } from './view.ts';
 import { involves, startVolumeWorker } from './volume.ts';
 import type { VolumeWorker } from './volume.ts';
+
+const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, volumeRecords]);
+/** Simulated peers share the changes, and so this pass over them. */
+const storageChanges = memoize((changes: readonly Change[]) => changes.filter(({ key }) => followed.has(splitKey(key).resource)));
 
 export function createReplicatedVolumeAgent(services: PeerServices): Agent {
   const { name: node } = services.self, hasEngine = services.host?.ports.replicatedStorage !== undefined;
@@ -63,7 +69,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     caughtUp: start,
     changes(_, changes) {
       if (!started) return;
-      for (const { key, object } of changes) {
+      for (const { key, object } of storageChanges(changes)) {
         const { resource, name } = splitKey(key);
         if (resource === storage.claims) reviewUse([object as PersistentVolumeClaim]);
         else if (resource === storage.classes) reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
