@@ -112,7 +112,8 @@ test('every served kind has an effect, or is warned about and listed as unsuppor
     MutatingWebhookConfiguration Namespace NetworkPolicy Node PersistentVolume PersistentVolumeClaim Pod
     PodDisruptionBudget PriorityClass PriorityLevelConfiguration ReplicaSet ReplicationController ResourceQuota Role
     RoleBinding RuntimeClass Secret Service ServiceAccount StatefulSet StorageClass ValidatingAdmissionPolicy
-    ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`.split(/\s+/);
+    ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration
+    CSIDriver CSINode CSIStorageCapacity VolumeAttachment VolumeAttributesClass`.split(/\s+/);
   const plainData = ['Event', 'PodTemplate'];
   const table = page('kubernetes').split('\n## ').find((section) => section.startsWith('Not supported'));
   for (const resource of resourceTable) {
