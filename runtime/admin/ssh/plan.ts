@@ -26,6 +26,9 @@ export interface Plan {
   readonly peer: 'create' | 'join' | 'restart' | 'keep';
 }
 
+/** The first release whose `shoal install` has the flags that `shoal add` passes. */
+const oldestVersion = '0.3.0';
+
 export const hasJoined = ({ settings }: Survey): boolean => settings?.membership === 'member';
 
 /** `status` is that of the cluster, if it answers. Throws if the machine can't be set up. */
@@ -39,7 +42,7 @@ export function planMachine(survey: Survey, wanted: Wanted, isFirst: boolean, st
   }
   if (!hasJoined(survey)) return { packages, release, firewall, peer: isFirst ? 'create' : 'join' };
   // An interrupted upgrade can leave the old release running from the new one's files.
-  const running = status?.members.find(({ name }) => name === settings?.name)?.version ?? shoal?.version;
+  const running = [...status?.members ?? [], ...status?.workers ?? []].find(({ name }) => name === settings?.name)?.version ?? shoal?.version;
   const restarts = release !== null || running !== shoal?.version || !survey.isServing || wanted.peerArguments.length > 0
     || (firewall !== null && !survey.isFirewallOpen);
   return { packages, release, firewall: restarts ? firewall : null, peer: restarts ? 'restart' : 'keep' };
@@ -54,7 +57,7 @@ function runtimeOf(survey: Survey): string {
 /** Null if the machine has this version or a newer one. It stays with the format that it has. */
 function chooseRelease({ arch, has, shoal }: Survey, releases: readonly ReleaseFile[]): ReleaseFile | null {
   const version = releases[0]?.version;
-  if (shoal !== null && (version === undefined || compareVersions(shoal.version, version) >= 0)) return null;
+  if (shoal !== null && compareVersions(shoal.version, version ?? oldestVersion) >= 0) return null;
   const formats = shoal?.path === installPaths.deb ? ['deb']
     : shoal?.path === installPaths.archive || !has.has('apt-get') ? ['archive'] : ['deb', 'archive'];
   const [found] = formats.flatMap((format) => releases.filter((file) => file.arch === arch && file.format === format));
@@ -82,7 +85,9 @@ export function describePlan({ shoal }: Survey, { packages, release, firewall, p
   }[peer];
   return [
     ...packages === null ? [] : [`install ${packages.names.join(', ')}`],
-    ...release === null ? [] : [shoal === null ? `install Shoal ${release.version}` : `upgrade Shoal from ${shoal.version} to ${release.version}`],
+    ...release === null ? [] : [
+      `${shoal === null ? 'install Shoal' : `upgrade Shoal ${shoal.version} to`} ${release.version} from ${release.path.replace(`${process.cwd()}/`, '')}`,
+    ],
     ...firewall === null ? [] : [`allow Shoal's ports and its pods' traffic in ${firewall}`],
     ...last,
   ];

@@ -1,6 +1,5 @@
 // Finds out what a machine is and what it already has, without changing it.
 
-import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { policyFolder } from '../firewall/firewalld.ts';
 import { ufwMark } from '../firewall/ufw.ts';
@@ -79,7 +78,7 @@ export function parseSurvey(output: string): Survey {
     firewall: facts.get('firewall') ?? null, isFirewallOpen: facts.has('opened'),
     shoal: facts.has('shoal') ? { path: fact('shoal'), version: fact('version').replace(/^v/, '') } : null,
     isServing: facts.has('serving'),
-    settings, isWorker: textAt(settings, 'role') === 'worker',
+    settings, isWorker: settings?.role === 'worker',
     kubeconfig: file('kubeconfig'),
   };
 }

@@ -56,7 +56,8 @@ test('nothing changes before every machine is checked and the user has agreed', 
   world.agrees = false;
   assert.is(await failure(world.add(['a', 'b'])), 'declined');
   assert.is(world.printed.at(-1), ['On b:', 'install nftables, iptables, conntrack, wireguard-tools, containernetworking-plugins',
-    'install Shoal 0.3.0', 'allow Shoal\'s ports and its pods\' traffic in firewalld', 'join "shoal" as a member'].join('\n  - '));
+    `install Shoal 0.3.0 from ${world.dir}/shoal-0.3.0-linux-arm64.tar.gz`,
+    'allow Shoal\'s ports and its pods\' traffic in firewalld', 'join "shoal" as a member'].join('\n  - '));
   assert.equal([world.log, existsSync(world.kubeconfig)], [[], false]);
   world.agrees = true;
   await world.add(['a', 'b']);
@@ -89,6 +90,13 @@ test('an upgrade that was cut off before the restart is finished, and a newer ma
   world.machine('a').version = '0.4.0';
   await world.add(['a']);
   assert.equal([world.log.slice(2), world.machine('a').running], [['a service'], '0.4.0']);
+}));
+
+test('a machine with a release from before shoal add needs a newer one', () => withMachines(async (world) => {
+  Object.assign(world.machine('a'), { role: 'member', version: '0.2.0', running: '0.2.0' });
+  assert.match(await failure(world.add(['a'], { releases: [] })), 'npm run release');
+  await world.add(['a']);
+  assert.equal([world.log, saved(world)['current-context']], [steps('a'), 'shoal']);
 }));
 
 test('a cluster is never created or mixed up by mistake', () => withMachines(async (world) => {

@@ -72,7 +72,7 @@ function command(world, words) {
     name: 'a', quorum: true, survives: 0,
     members: withRole(world, 'member').map(({ name, running, isDown }, index) =>
       ({ name, version: running, leader: index === 0, liveness: isDown ? 'dead' : 'alive', addresses: [`192.0.2.${index + 1}:7443`] })),
-    workers: withRole(world, 'worker').map(({ name, isDown }) => ({ name, ready: !isDown })),
+    workers: withRole(world, 'worker').map(({ name, running, isDown }) => ({ name, version: running, liveness: 'alive', ready: !isDown })),
   });
 }
 
