@@ -30,3 +30,12 @@ export function memoize<Key extends string | object, T extends Result>(compute: 
     return result;
   };
 }
+
+/** A short list costs less to go through again than to remember. */
+const longListMin = 16;
+
+/** For lists of which most are short and seen once, such as the changes of one write. */
+export function memoizeLong<Item, T extends Result>(compute: (list: readonly Item[]) => T): (list: readonly Item[]) => T {
+  const remembered = memoize(compute);
+  return (list) => (list.length < longListMin ? compute(list) : remembered(list));
+}

@@ -2,7 +2,7 @@
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
-import { memoize } from '../../../cluster/memoize.ts';
+import { memoize, memoizeLong } from '../../../cluster/memoize.ts';
 import { isVirtualIp } from '../../../cluster/objects/floating-ip.ts';
 import { defaultNetworkAccess } from '../../../cluster/objects/network-access.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../cluster/objects/network-config.ts';
@@ -45,7 +45,7 @@ export function networkPlan(state: State, nodeName: string, tests: PodTest[] = [
 }
 
 /** Whether the part of the plan that is the same on all nodes is out of date. Simulated peers share the answer. */
-export const changesSharedPart = memoize((changes: readonly Change[]): boolean => changes.some((change) =>
+export const changesSharedPart = memoizeLong((changes: readonly Change[]): boolean => changes.some((change) =>
   (splitKey(change.key).resource === resources.nodes ? changesNode(change) : change.key === networkConfigKey)));
 
 /** Most changes of a Node, such as of its conditions, don't concern the plan. */

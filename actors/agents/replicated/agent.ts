@@ -2,7 +2,7 @@
 // replicated claims it asks the engine once for leftovers, and writes nothing.
 
 import { splitKey } from '../../../cluster/ids.ts';
-import { memoize } from '../../../cluster/memoize.ts';
+import { memoizeLong } from '../../../cluster/memoize.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/replicated-volume.ts';
@@ -24,7 +24,7 @@ import type { VolumeWorker } from './volume.ts';
 
 const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, volumeRecords]);
 /** Simulated peers share the changes, and so this pass over them. */
-const storageChanges = memoize((changes: readonly Change[]) => changes.filter(({ key }) => followed.has(splitKey(key).resource)));
+const storageChanges = memoizeLong((changes: readonly Change[]) => changes.filter(({ key }) => followed.has(splitKey(key).resource)));
 
 export function createReplicatedVolumeAgent(services: PeerServices): Agent {
   const { name: node } = services.self, hasEngine = services.host?.ports.replicatedStorage !== undefined;
