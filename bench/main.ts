@@ -11,6 +11,7 @@ import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
 import { benchKubernetes } from './kubernetes/compare.ts';
 import { benchLab } from './lab.ts';
+import { benchLarge } from './large.ts';
 import { load } from './load.ts';
 import { benchLog } from './log.ts';
 import { member } from './member.ts';
@@ -32,7 +33,7 @@ const benchmarks: Readonly<Record<string, () => Promise<unknown>>> = {
 /** Only where they are named: they take long. */
 const long: typeof benchmarks = {
   rehearse: benchRehearse, prediction: benchPrediction,
-  growth: benchGrowth, volume: benchVolume, wireguard: benchWireguard,
+  growth: benchGrowth, large: benchLarge, volume: benchVolume, wireguard: benchWireguard,
   scale: benchScale, lab: benchLab,
 };
 /** These are trials now, and still run under their old command. */
