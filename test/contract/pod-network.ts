@@ -22,6 +22,13 @@ export function podNetworkContract(it: (what: string, body: (harness: EngineHarn
     assert.match(refusal, /CreatePodSandboxError.*no_such/);
   });
 
+  it('a container on the pod network has its usage counted', async (harness) => {
+    const id = await launch(harness, 'sleep 600');
+    const { usage } = await harness.call({ call: 'usage', detailed: true });
+    const counted = usage?.containers.find((each) => each.id === id);
+    assert.ok(counted && counted.cpuUs > 0 && counted.memoryBytes > 0 && counted.details?.threads, JSON.stringify(usage));
+  });
+
   it("a port-forward to a stopped sandbox does not reach the node's loopback", async (harness) => {
     let connections = 0;
     const server = createServer((socket) => {

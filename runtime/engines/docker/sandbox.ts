@@ -8,6 +8,7 @@ import type Dockerode from 'dockerode';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
+import { seesHostCgroups } from './cgroup-stats.ts';
 import { containerName, sandboxFact } from './facts.ts';
 import { label, podLabels } from '../shared/labels.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
@@ -51,7 +52,8 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec): Promis
       ...cgroup !== null && { [podCgroupLabel]: cgroup },
       ...Object.keys(ofInterface).length > 0 && { [sysctlsLabel]: JSON.stringify(ofInterface) },
     },
-    // NetworkDisabled would start faster, but Docker then reports no usage for the pod's containers.
+    // Setting up even an empty network takes Docker half of the start. Without it, usage must come from the cgroups.
+    NetworkDisabled: mode === 'none' && spec.runtimeHandler === undefined && await seesHostCgroups(),
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),

@@ -1,4 +1,4 @@
-// What the containers use, by the engine's own word: one reading of each that runs, without the second that
+// What the containers use, by their cgroups or else the engine's word: one reading of each that runs, without the second that
 // the engine would wait for to tell a rate itself.
 //
 // What always holds: a container that goes away meanwhile is left out; few are asked for at once.
@@ -8,6 +8,7 @@ import type Dockerode from 'dockerode';
 import type { RuntimeUsage } from '../../../cluster/usage.ts';
 import { machineUsage } from '../../host/machine.ts';
 import { label } from '../shared/labels.ts';
+import { cgroupStats } from './cgroup-stats.ts';
 import { sandboxTraffic, usageDetails } from './usage-details.ts';
 import { withResidentMemory } from '../shared/resident-memory.ts';
 
@@ -39,10 +40,16 @@ interface Stats {
   readonly memory_stats?: { readonly usage?: number; readonly stats?: Readonly<Record<string, number>> };
 }
 
+async function statsOf(container: Dockerode.Container, id: string): Promise<Dockerode.ContainerStats> {
+  const info = await container.inspect().catch(() => null);
+  const fromCgroup = info === null ? null : await cgroupStats(info.State.Pid, id);
+  return fromCgroup ?? container.stats({ stream: false, 'one-shot': true });
+}
+
 /** Null where it runs no more, or the engine can't tell. */
 async function reading(docker: Dockerode, id: string, detailed: boolean): Promise<Counted | null> {
   try {
-    const stats = await docker.getContainer(id).stats({ stream: false, 'one-shot': true }) as Stats;
+    const stats = await statsOf(docker.getContainer(id), id) as Stats;
     const cpuNs = stats.cpu_stats?.cpu_usage?.total_usage, bytes = stats.memory_stats?.usage;
     // A container that has just stopped has zeros. Without the memory controller, only the memory is missing.
     if (cpuNs === undefined || (cpuNs === 0 && bytes === undefined)) return null;
