@@ -48,6 +48,8 @@ export const apiLimits = {
   encodedBytesKept: 128 * 1024 * 1024, encodedBlockBytes: 4 * 1024 * 1024,
   /** Of a list's slice: objects, characters, objects as YAML, and objects that are looked at, not shown. */
   sliceObjectsMax: 128, sliceCharsMax: 64 * 1024, sliceYamlObjectsMax: 4, sliceLooksMax: 512,
+  /** Paths in one slice of an OpenAPI document. */
+  slicePathsMax: 8,
   /** Bytes of an answer that wait for its client before the next slice is made. */
   answerBufferBytesMax: 512 * 1024,
   /** Cut off is who takes nothing of an answer for so long, or is not done by the other. */

@@ -12,57 +12,62 @@ import { documentPart } from './binary.ts';
 import { customNames, customTexts } from './custom.ts';
 import { definitionsOf, makeDefinitions } from './definitions.ts';
 import type { Document, Generation } from './definitions.ts';
-import { namesOfPaths, pathsOf } from './paths.ts';
+import { namesOfPaths, pathMakers } from './paths.ts';
 
 export const info = { title: 'Kubernetes', version: versionInfo.gitVersion };
 const security = { BearerToken: { type: 'apiKey', name: 'authorization', in: 'header' } };
 const headV2 = { swagger: '2.0', info, securityDefinitions: security, security: [{ BearerToken: [] }] };
 
 export function* documentV3(each: GroupVersion, descriptions: Descriptions | null): Slices {
-  yield `${JSON.stringify({ openapi: '3.0.0', info }).slice(0, -1)},"paths":{${pathsText[3](each)}},"components":{"schemas":{`;
-  yield* definitionsText([each], 3, descriptions);
+  yield `${JSON.stringify({ openapi: '3.0.0', info }).slice(0, -1)},"paths":{`;
+  yield* withCommas(pathBatches([each], 3).map(pathsText));
+  yield '},"components":{"schemas":{';
+  yield* withCommas(definitionBatches([each], 3, descriptions).map(definitionsText));
   yield `},"securitySchemes":${JSON.stringify(security)}}}\n`;
 }
 
 export function* documentV2(registry: Registry, descriptions: Descriptions | null): Slices {
   const groups = registry.groupVersions();
-  let comma = '';
   yield `${JSON.stringify(headV2).slice(0, -1)},"paths":{`;
-  for (const each of groups) {
-    const text = pathsText[2](each);
-    if (text === '') continue;
-    yield comma + text;
-    comma = ',';
-  }
+  yield* withCommas(pathBatches(groups, 2).map(pathsText));
   yield '},"definitions":{';
-  yield* definitionsText(groups, 2, descriptions);
+  yield* withCommas(definitionBatches(groups, 2, descriptions).map(definitionsText));
   yield '}}\n';
 }
 
 export function* documentV2Binary(registry: Registry, descriptions: Descriptions | null): Slices<Uint8Array> {
   const groups = registry.groupVersions();
   yield documentPart(headV2);
-  for (const each of groups) yield pathsBinary(each);
+  yield* pathBatches(groups, 2).map(pathsBinary);
   for (const batch of definitionBatches(groups, 2, descriptions)) yield concatBytes(...batch.map(definitionPart));
 }
 
-/** The members of `paths`, as JSON. */
-const pathsTextOf = (generation: Generation) =>
-  memoize((each: GroupVersion) => JSON.stringify(Object.fromEntries(pathsOf(each, generation))).slice(1, -1));
-const pathsText = { 2: pathsTextOf(2), 3: pathsTextOf(3) };
+/** Joins runs of an object's members, of which some may be empty. */
+function* withCommas(runs: Iterable<string>): Slices {
+  let comma = '';
+  for (const run of runs) {
+    yield run === '' ? '' : comma + run;
+    if (run !== '') comma = ',';
+  }
+}
 
-const pathsBinary = memoize((each: GroupVersion) => documentPart({ paths: Object.fromEntries(pathsOf(each, 2)) }));
+type PathBatch = ReturnType<typeof pathMakers>;
+
+function* pathBatches(groups: readonly GroupVersion[], generation: Generation): Generator<PathBatch, void, void> {
+  for (const each of groups) yield* batchesOf[generation](each);
+}
+
+const batching = (generation: Generation) => memoize((each: GroupVersion): readonly PathBatch[] =>
+  [...Map.groupBy(pathMakers(each, generation), (_, at) => Math.floor(at / limits.slicePathsMax)).values()]);
+const batchesOf = { 2: batching(2), 3: batching(3) };
+
+const pathsIn = (batch: PathBatch): Document => Object.fromEntries(batch.map(([path, make]) => [path, make()]));
+const pathsText = memoize((batch: PathBatch) => JSON.stringify(pathsIn(batch)).slice(1, -1));
+const pathsBinary = memoize((batch: PathBatch) => documentPart({ paths: pathsIn(batch) }));
 
 type Definition = readonly [name: string, text: string];
 
-function* definitionsText(groups: readonly GroupVersion[], generation: Generation, descriptions: Descriptions | null): Slices {
-  let comma = '';
-  for (const batch of definitionBatches(groups, generation, descriptions)) {
-    const members = batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
-    yield members === '' ? '' : comma + members;
-    if (members !== '') comma = ',';
-  }
-}
+const definitionsText = (batch: readonly Definition[]): string => batch.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',');
 
 /** All definitions that these groups need, sorted by name, about one slice at a time. A batch may be empty. */
 function* definitionBatches(

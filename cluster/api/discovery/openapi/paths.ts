@@ -159,13 +159,11 @@ interface Place {
   readonly isCustom: boolean;
 }
 
-/** By path, sorted. */
-export function pathsOf(
-  each: GroupVersion, generation: Generation,
-): readonly (readonly [string, Document])[] {
+/** By path, sorted. Each item is made only when it is needed. */
+export function pathMakers(each: GroupVersion, generation: Generation): readonly (readonly [string, () => Document])[] {
   const places = [...each.kinds.flatMap(placesOf), ...reviewsOf(each).map(reviewPlace)];
   const items = places.filter(({ operations }) => operations.length > 0).map((place) =>
-    [place.path, pathItem(place, each, generation)] as const);
+    [place.path, () => pathItem(place, each, generation)] as const);
   return [...items].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
