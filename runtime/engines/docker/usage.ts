@@ -41,9 +41,8 @@ interface Stats {
 }
 
 async function statsOf(container: Dockerode.Container, id: string): Promise<Dockerode.ContainerStats> {
-  const info = await container.inspect().catch(() => null);
-  const fromCgroup = info === null ? null : await cgroupStats(info.State.Pid, id);
-  return fromCgroup ?? container.stats({ stream: false, 'one-shot': true });
+  const fromCgroup = async (): Promise<Dockerode.ContainerStats | null> => cgroupStats((await container.inspect()).State.Pid, id);
+  return await fromCgroup().catch(() => null) ?? container.stats({ stream: false, 'one-shot': true });
 }
 
 /** Null where it runs no more, or the engine can't tell. */
