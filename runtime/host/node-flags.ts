@@ -1,6 +1,7 @@
 // How Node is to run a peer. The installed command, `cli/shoal`, says the same.
 
 import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 export const nodeFlags = [
   '--disable-warning=ExperimentalWarning',
@@ -17,6 +18,13 @@ export const nodeFlags = [
 export function countBuffersWithHeap(): void {
   if (!process.versions.v8.startsWith('13.')) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
+
+/** Lets `releaseStartupMemory` work in a process that was started without `nodeFlags`. */
+export function exposeCollector(): void {
+  if (globalThis.gc !== undefined) return;
+  setFlagsFromString('--expose-gc');
+  globalThis.gc = runInNewContext('gc') as NodeJS.GCFunction;
 }
 
 /**

@@ -6,7 +6,7 @@ import { createWorker } from '../../../actors/workers/worker.ts';
 import type { Worker } from '../../../actors/workers/worker.ts';
 import { releaseMemoryWhenIdle } from '../../host/idle-memory.ts';
 import { atLevel } from '../../host/logging.ts';
-import { countBuffersWithHeap, releaseStartupMemory } from '../../host/node-flags.ts';
+import { countBuffersWithHeap, exposeCollector, releaseStartupMemory } from '../../host/node-flags.ts';
 import { protectFromOomKiller } from '../../host/oom-score.ts';
 import { eraseFile, refuseForeignFiles, writeOwnFile } from '../../host/ownership.ts';
 import { openDisk } from '../../replication/disk.ts';
@@ -24,6 +24,7 @@ import { createAccess } from './access.ts';
 /** Starts the worker that lives in `dir`. `serving` resolves once it runs its pods. */
 export async function startWorker(dir: string, given: Settings, log: (line: string) => void, hostProblem = (): string | null => null): Promise<RunningPeer> {
   countBuffersWithHeap();
+  exposeCollector();
   protectFromOomKiller();
   const warn = atLevel(log, 'warn'), events = createInbox(), { deliver } = events, { encryptionKeyFile: keyFile } = given;
   refuseForeignFiles(dir, given);
