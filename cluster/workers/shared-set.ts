@@ -65,7 +65,7 @@ function metadataOnly({ apiVersion, kind, metadata }: KubeObject): KubeObject {
 
 function withSlimMetadata<T extends KubeObject>(object: T): T {
   const { annotations = {}, deletionTimestamp } = object.metadata;
-  const kept = picked(annotations, (name) => name.startsWith('shoal.dev/') || name.startsWith('service.kubernetes.io/'));
+  const kept = picked(annotations, (name) => name !== 'kubectl.kubernetes.io/last-applied-configuration');
   return { ...object, metadata: { ...slimMetadata(object.metadata), annotations: kept, ...deletionTimestamp !== undefined && { deletionTimestamp } } };
 }
 

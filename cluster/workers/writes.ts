@@ -17,6 +17,7 @@ import { floatingIps } from '../objects/floating-ip.ts';
 import type { FloatingIp } from '../objects/floating-ip.ts';
 import { dataAnnotation, usedBytesAnnotation } from '../objects/local-data.ts';
 import { owningPeer } from '../objects/node-network.ts';
+import { wireguardOf } from '../objects/node-wireguard.ts';
 import { expectSame, keyOf, resources } from '../objects/objects.ts';
 import { storageNodes, volumeRecords } from '../objects/replicated-volume.ts';
 import type { VolumeRecord } from '../objects/replicated-volume.ts';
@@ -29,7 +30,7 @@ import { isWorkerNode } from '../objects/workers.ts';
 import type { WorkerRecord } from '../objects/workers.ts';
 import { boundVolumesOf } from '../state/csi.ts';
 import { leaseTermsOf } from '../state/fencing.ts';
-import { get, podsOnNode } from '../state/query.ts';
+import { get, list, podsOnNode } from '../state/query.ts';
 import { alreadyExists, notFound, unexpected } from '../state/refusals.ts';
 import { withRestoredSettings } from '../state/restore.ts';
 import type { State } from '../state/state.ts';
@@ -144,7 +145,9 @@ function changesOnly(object: KubeObject, old: KubeObject | null, isOpen: (annota
 }
 
 /** With an API port, its address would become an endpoint of the Service `kubernetes`, and get other pods' tokens. */
-function allowsNode(node: Node, old: Node | null, { peer }: Writer): boolean {
+function allowsNode(node: Node, old: Node | null, { peer, state }: Writer): boolean {
+  const key = wireguardOf(node)?.publicKey, isNewKey = Boolean(key) && key !== (old && wireguardOf(old)?.publicKey);
+  if (isNewKey && list<Node>(state, resources.nodes).some((other) => wireguardOf(other)?.publicKey === key)) return false;
   return owningPeer(node) === peer && isWorkerNode(node) && node.metadata.annotations?.['shoal.dev/api-port'] === undefined
     && forbiddenLabels(node, old).length === 0 && (old !== null || sameContent(node.spec, {}));
 }

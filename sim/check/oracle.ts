@@ -136,7 +136,7 @@ export const oracles = {
   'bounded-suspicion': 'no healthy peer is suspected while no fault is active',
   'bounded-gossip': 'gossip costs a peer a bounded number of bytes a second',
   'workers-hold-no-keys': 'no signing key and no other pod\'s Secret reaches a worker\'s connection or disk',
-  'workers-follow': 'a worker\'s revision never goes back, and it holds exactly its pods as of that revision',
+  'workers-follow': 'a worker\'s revision never goes back, and its pods, routes, DNS and policies are those of the full state',
   'workers-may-write': 'no member refuses a write of a worker\'s own agents as forbidden or invalid',
   'answered': 'every request is answered in time',
   'converges': 'after the faults end, the cluster reaches the desired state in time',

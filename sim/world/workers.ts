@@ -1,5 +1,10 @@
 // Workers in the simulated world: which machines are workers, and how one becomes a member.
 
+import { isDeepStrictEqual } from 'node:util';
+import { targetsOf } from '../../actors/agents/dns/targets.ts';
+import { probersIn } from '../../actors/agents/paths/targets.ts';
+import { networkPlan } from '../../actors/agents/podnetwork/plan.ts';
+import { routesOf } from '../../actors/agents/service/routes.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
 import type { Worker } from '../../actors/workers/worker.ts';
 import { resourceName } from '../../cluster/ids.ts';
@@ -8,11 +13,12 @@ import { workerTokenSecret } from '../../cluster/workers/tokens.ts';
 import type { FaultPlan } from '../faults/plan.ts';
 import type { Life, Machine, MachineWorld } from './machine.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
-import type { Pod } from '../../cluster/objects/types.ts';
-import { podsOnNode } from '../../cluster/state/query.ts';
+import type { Pod, Service } from '../../cluster/objects/types.ts';
+import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { History } from '../check/facts/history.ts';
 import type { Report } from '../check/oracle.ts';
 import { isLarge } from '../ports/once.ts';
+import type { State } from '../../cluster/state/state.ts';
 
 export const workerToken = { id: 'worker', secret: 'qrstuvwxyzabcdef' } as const;
 
@@ -65,7 +71,7 @@ export function workerLinks(links: WorkerLinks, world: MachineWorld, machine: Ma
   };
 }
 
-/** Returns the check that follows each event of a worker: it holds exactly the pods that were its own at its revision. */
+/** Returns the check that follows each event of a worker: it holds its own pods, and all that its agents read. */
 export function createWorkerCheck(report: Report, history: History, peers: number): (name: string, life: Life) => void {
   const revisions = new WeakMap<Life, number>();
   return (name, life) => {
@@ -74,9 +80,21 @@ export function createWorkerCheck(report: Report, history: History, peers: numbe
     revisions.set(life, revision);
     if (revision < before) report('workers-follow', `${name} went back from revision ${before} to ${revision}`);
     if (isLarge(peers) || revision > history.applied()) return;
+    const differing = revision === history.applied() ? differingAnswer(name, state, history.state) : undefined;
+    if (differing !== undefined) report('workers-follow', `at revision ${revision}, ${name} derives other ${differing} than the full state gives`);
     const held = podsOnNode(state, name).map((pod) => `${keyOf(resources.pods, pod)}@${pod.metadata.resourceVersion}`).sort();
     const own = [...history.listAt(`${resources.pods}/`, revision)]
       .filter(([key]) => (history.objectAt(key, revision) as Pod | null)?.spec.nodeName === name).map(([key, version]) => `${key}@${version}`).sort();
     if (held.join() !== own.join()) report('workers-follow', `at revision ${revision}, ${name} holds [${held.join(', ')}]; expected [${own.join(', ')}]`);
   };
 }
+
+const answers: Readonly<Record<string, (state: State, node: string) => unknown>> = {
+  'routes': (state) => list(state, resources.services).map((service) => routesOf(state, keyOf(resources.services, service))),
+  'DNS records': (state) => list<Service>(state, resources.services).map((service) => [service.spec, targetsOf(state, service)]),
+  'pod networks and policies': (state, node) => networkPlan(state, node),
+  'nodes to probe': (state) => probersIn(state).all,
+};
+
+const differingAnswer = (node: string, held: State, full: State): string | undefined =>
+  Object.entries(answers).find(([, answer]) => !isDeepStrictEqual(answer(held, node), answer(full, node)))?.[0];

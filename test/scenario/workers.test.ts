@@ -169,7 +169,8 @@ test("workers hold load balancer addresses, but never the API's", () => {
     const labels = { 'node.kubernetes.io/exclude-from-external-load-balancers': '' };
     accepted(scene.call(1, 'PATCH', `/api/v1/nodes/peer-${member}`, { metadata: { labels } }), 200);
   }
-  scene.create(`${core}/services`, service('web', { type: 'LoadBalancer' }));
+  const annotations = { 'service.beta.kubernetes.io/load-balancer-source-ranges': '192.0.2.0/24' };
+  scene.create(`${core}/services`, { ...service('web', { type: 'LoadBalancer' }), metadata: { name: 'web', annotations } });
   scene.until('a holder', () => ['peer-4', 'peer-5'].includes(lan.reached('10.0.200.1')), 20_000);
   scene.pass(5_000);
   assert.ok(get(scene.state(), '_shoal/floatingips//10.0.199.1').holders.every((name) => name < 'peer-4'));
