@@ -194,13 +194,13 @@ const kubelet: readonly Mutant[] = [
     what: 'a kubelet that starts again opens its node, in the middle of a maintenance',
     edits: [
       {
-        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored(), conditions());',
-        replace: 'const op = registrationOp(services, stored(), conditions(), !registered);',
+        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored(), conditions(), devices());',
+        replace: 'const op = registrationOp(services, stored(), conditions(), devices(), !registered);',
       },
       {
         file: 'actors/agents/kubelet/registration.ts',
-        find: 'own: readonly Condition[])',
-        replace: 'own: readonly Condition[], isFirst = false)',
+        find: 'devices: DeviceInventory): Op | null',
+        replace: 'devices: DeviceInventory, isFirst = false): Op | null',
       },
       {
         file: 'actors/agents/kubelet/registration.ts', find: 'status: { ...stored.status, ...status },',

@@ -92,7 +92,10 @@ export function createWorkerCheck(report: Report, history: History, peers: numbe
 const answers: Readonly<Record<string, (state: State, node: string) => unknown>> = {
   'routes': (state) => list(state, resources.services).map((service) => routesOf(state, keyOf(resources.services, service))),
   'DNS records': (state) => list<Service>(state, resources.services).map((service) => [service.spec, targetsOf(state, service)]),
-  'pod networks and policies': (state, node) => networkPlan(state, node),
+  'pod networks and policies': (state, node) => {
+    const plan = networkPlan(state, node);
+    return { ...plan, portsInUse: plan.nodes.map(({ address }) => plan.portsInUse?.get(address)) };
+  },
   'nodes to probe': (state) => probersIn(state).all,
 };
 
