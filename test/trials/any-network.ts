@@ -161,7 +161,8 @@ const networks: Readonly<Record<string, { start(): Promise<HostCluster>; run(clu
       }));
       await step('leaving revokes the key', async () => {
         const keyFile = join(dirname(peer(3).kubeconfig), 'wireguard.key'), privateKey = readFileSync(keyFile, 'utf8').trim();
-        const publicKey = await peer(3).ok(['wg', 'pubkey'], privateKey), known = async (): Promise<boolean> => (await peer(1).ok(['wg'])).includes(publicKey);
+        const publicKey = await peer(3).ok(['wg', 'pubkey'], privateKey);
+        const known = async (): Promise<boolean> => (await peer(1).ok(['wg', 'show', await devices(peer(1)), 'peers'])).includes(publicKey);
         assert(!(await peer(1).kubectl('get', 'nodes,secrets,configmaps', '-A', '-o', 'json')).includes(privateKey));
         assert(await known());
         await shoal(peer(3), 'leave', '--yes');
