@@ -11,6 +11,7 @@ import { secretFromToken } from '../../cluster/join.ts';
 import type {
   ContainersPort, DiskPort, DiskRecovery, NetworkPort, OncePort, PeerEvent, Ports,
 } from '../../cluster/ports.ts';
+import { noContacts } from '../../cluster/ports/contacts.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { createPeer } from '../../actors/peer.ts';
 import type { Lifecycle, Peer } from '../../actors/peer.ts';
@@ -284,6 +285,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
   const dns = createSimDns(machine.hostIP, deliver);
   const paths = world.paths?.open({
     name, id, answers: () => machine.life?.run === run && !machine.life.paused, hasPods: () => machine.podNetwork.plan() !== null,
+    plan: machine.podNetwork.plan,
   }, deliver);
   const ports: Ports = {
     ...paths && { paths },
@@ -410,7 +412,8 @@ function checkedTraffic(world: MachineWorld, machine: Machine): Ports['traffic']
 function watched(port: NetworkPort, world: MachineWorld, machine: Machine): NetworkPort {
   const { id } = machine;
   return {
-    ...port, ...port.workers && { workers: workerLinks(port.workers, world, machine) },
+    ...port, contacts: () => world.paths?.contactsOf(machine.name) ?? noContacts,
+    ...port.workers && { workers: workerLinks(port.workers, world, machine) },
     send(to, frame) {
       if (!isWorkerFrame(frame)) world.checker().sent(id, to, frame);
       port.send(to, frame);
