@@ -3,8 +3,10 @@
 
 import { objectKey } from '../../cluster/ids.ts';
 import type { Term } from '../../cluster/ids.ts';
+import { networkConfigKey, usesWireguard } from '../../cluster/objects/network-config.ts';
 import { createOp, keyOf, newborn, resources } from '../../cluster/objects/objects.ts';
 import type { Namespace } from '../../cluster/objects/types.ts';
+import { backendOf } from '../../cluster/state/network-settings.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { PeerServices } from '../services.ts';
 import type { Core } from '../core/core.ts';
@@ -24,8 +26,10 @@ export function createFounding(core: Core, services: PeerServices): Founding {
 
   function attempt(): void {
     if (leading === null) return;
+    // Deleted network settings are restored from the nodes, by the controller of their subnets. This peer's may differ.
+    const isRestored = (key: string): boolean => key === networkConfigKey && usesWireguard(backendOf(core.state));
     const missing = core.config.founding.filter(({ resource, object }) =>
-      get(core.state, keyOf(resource, object)) === null);
+      get(core.state, keyOf(resource, object)) === null && !isRestored(keyOf(resource, object)));
     if (missing.length === 0) return;
     if (get(core.state, kubeSystem) === null) return core.arm('founding', retryMs, attempt);
     const ops = missing.map(({ resource, object }) => createOp(resource,

@@ -100,7 +100,7 @@ export function podPathsOf(backend: PodPaths['backend'], nodes: readonly Node[])
 const blocked: ChosenPath = { way: 'none', relay: null, mtu: null, trial: null, fallback: null };
 
 /** Whether one of the two can start a connection to the other. */
-export const canMeet = (a: PathEnd, b: PathEnd): boolean => a.nat === null || b.nat === null || a.nat === b.nat;
+const canMeet = (a: PathEnd, b: PathEnd): boolean => a.nat === null || b.nat === null || a.nat === b.nat;
 
 /** Until both have published their LANs, each host goes by its own routes. */
 function mayShareLan(a: PathEnd, b: PathEnd): boolean {
@@ -124,19 +124,27 @@ function lowest(values: readonly (number | null | undefined)[]): number | null {
   return known.length === 0 ? null : Math.min(...known);
 }
 
+/** A node that copies another's key counts as having none. It would take over that one's entry in every list of peers. */
 function endsOf(nodes: readonly Node[]): readonly PathEnd[] {
-  // A node that copies another's key would otherwise take over its entry in every node's list of peers.
-  const owners = new Map<string, Node>(), createdAt = ({ metadata }: Node): string => metadata.creationTimestamp ?? '';
-  for (const node of nodes) {
-    const key = wireguardOf(node)?.publicKey ?? '', owner = owners.get(key);
-    if (owner === undefined || createdAt(node) < createdAt(owner)) owners.set(key, node);
+  const ends = nodes.map(endOf).filter((end) => end !== null);
+  const owners = new Map<string | null, PathEnd>(), createdAt = ({ node }: PathEnd): string => node.metadata.creationTimestamp ?? '';
+  for (const end of ends) {
+    const owner = owners.get(end.publicKey);
+    if (owner === undefined || createdAt(end) < createdAt(owner)) owners.set(end.publicKey, end);
   }
-  return nodes.flatMap((node) => {
-    const address = internalAddress(node), wireguard = wireguardOf(node), key = wireguard?.publicKey ?? null;
-    if (address === null || isLoopback(address) || owningPeer(node) === null || podSubnet(node) === null) return [];
-    const publicKey = key !== null && owners.get(key) === node ? key : null;
-    return [{ name: node.metadata.name, node, address, lans: lansOf(node), nat: natAddress(node), publicKey, wireguard }];
-  });
+  return ends.map((end) => (end.publicKey === null || owners.get(end.publicKey) === end ? end : { ...end, publicKey: null }));
+}
+
+const endCache = new WeakMap<Node, PathEnd | null>();
+
+function endOf(node: Node): PathEnd | null {
+  const known = endCache.get(node);
+  if (known !== undefined) return known;
+  const address = internalAddress(node), wireguard = wireguardOf(node);
+  const end = address === null || isLoopback(address) || owningPeer(node) === null || podSubnet(node) === null ? null
+    : { name: node.metadata.name, node, address, lans: lansOf(node), nat: natAddress(node), publicKey: wireguard?.publicKey ?? null, wireguard };
+  endCache.set(node, end);
+  return end;
 }
 
 /** A relay sees the traffic that it forwards, so only members are chosen. */

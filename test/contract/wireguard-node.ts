@@ -8,10 +8,11 @@ import { podPathsOf } from '../../cluster/state/pod-paths.ts';
 import { removeTable } from '../../runtime/network/nftables.ts';
 import { createTraffic } from '../../runtime/network/traffic.ts';
 
-const { name, owner, dir, backend, nodes: objects } = JSON.parse(process.argv[2] ?? '');
+export const nodeScript = import.meta.filename;
 
-if (objects === null) await removeTable(owner);
-else {
+/** Without nodes, it removes everything, as leaving does. */
+async function applyPlan({ name, owner, dir, backend, nodes: objects }) {
+  if (objects === null) return removeTable(owner);
   const paths = podPathsOf(backend, objects);
   const nodes = [...paths.ends.values()].map((end) => ({ name: end.name, address: end.address, lans: end.lans, subnet: podSubnet(end.node) }));
   const self = nodes.find((node) => node.name === name);
@@ -22,3 +23,5 @@ else {
   await traffic.close();
   console.log(JSON.stringify(traffic.wireguard()));
 }
+
+if (import.meta.main) await applyPlan(JSON.parse(process.argv[2]));

@@ -3,7 +3,6 @@
 
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withWireguard } from '../../cluster/objects/node-wireguard.ts';
@@ -11,8 +10,8 @@ import { hasProgram } from '../../runtime/host/command.ts';
 import { until } from '../e2e/cluster.ts';
 import { needingHosts, startHosts } from '../e2e/hosts.ts';
 import { addNat, publicAddresses } from '../trials/hosts/nat.ts';
+import { nodeScript } from './wireguard-node.ts';
 
-const script = fileURLToPath(new URL('wireguard-node.ts', import.meta.url));
 const missing = ['wg', 'wireguard-go'].find((program) => !hasProgram(program));
 if (missing !== undefined) console.log(`SKIP the test of WireGuard needs the program ${missing}`);
 const hostTest = missing === undefined ? needingHosts(test, false) : (name) => test.skip(name);
@@ -25,7 +24,7 @@ function nodeOf({ name, ip }, at, offered, detours = []) {
 
 async function apply(host, nodes) {
   const input = { name: host.name, owner: host.dir, dir: join(host.dir, 'shoal'), backend: 'wireguard', nodes };
-  const { code, stdout, stderr } = await host.run([process.execPath, script, JSON.stringify(input)]);
+  const { code, stdout, stderr } = await host.run([process.execPath, nodeScript, JSON.stringify(input)]);
   assert.equal([code, stderr], [0, '']);
   return nodes && JSON.parse(stdout);
 }

@@ -86,7 +86,7 @@ test('wireguard stays on through failing paths, a typing error and the loss of t
       assert.ok(pairs.every(([a, b]) => paths.route(a, b)?.legs.every(({ isEncrypted }) => isEncrypted) !== false));
     }
   };
-  assert.is(setBackend('wiregaurd').status, 403);
+  assert.equal([setBackend('wiregaurd').status, setBackend(null).status], [403, 403]);
   const lift = paths.block({ node: 'peer-2', other: 'peer-3' });
   accepted(scene.call(1, 'DELETE', networkConfigPath), 200);
   staysEncrypted(25_000);

@@ -98,6 +98,7 @@ export function createRerouter(services: PeerServices, host: HostServices, port:
   return {
     roundEnded(failing) {
       round += 1;
+      if (detours?.length === 0 && failing.size === 0 && failures.size === 0) return;
       const paths = podPathsIn(services.state()), self = paths?.ends.get(name);
       if (paths === null || self === undefined) {
         detours = null;

@@ -41,7 +41,8 @@ export function routingOf(paths: PodPaths, nodeName: string, contacts: Contacts,
       node: other.name, way, relay, mtu, trial,
       publicKey: isTunneled ? other.publicKey : null,
       endpoint: isTunneled ? endpointOf(self, other, dialled) : null,
-      nodeTraffic: isTunneled && holders.get(other.address)?.length === 1 ? nodeTrafficTo(self, other, contact) : 'none',
+      // With encryption everywhere, a missing tunnel stops this traffic too.
+      nodeTraffic: (isTunneled || backend === 'wireguard') && holders.get(other.address)?.length === 1 ? nodeTrafficTo(self, other, contact) : 'none',
     }];
   });
   return { backend, behindNat: self.nat !== null, paths: all };

@@ -21,7 +21,7 @@ import { featureLevels, finishUpgradeHint } from '../../release.ts';
 import { nodePortMax, nodePortMin } from '../../state/allocate.ts';
 import { floatingIpSettingsOf, nodeAddresses } from '../../state/floating-ips.ts';
 import { levelOf } from '../../state/level.ts';
-import { internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
+import { backendOf, internalRanges, networkAccessOf, networkSettingsName } from '../../state/network-settings.ts';
 import { get, list } from '../../state/query.ts';
 import { contentsOf } from '../../state/state.ts';
 import type { State } from '../../state/state.ts';
@@ -131,6 +131,9 @@ function checkSettings(write: Admission): Problem | null {
     const error = value === (old as ConfigMap | null)?.data?.[key] ? null
       : key === 'backend' ? backendRefusal(write.writing.state, value) : networkAccessError(key, value);
     if (error !== null) return denied(write, error);
+  }
+  if ((object as ConfigMap).data?.['backend'] === undefined && usesWireguard(backendOf(write.writing.state))) {
+    return denied(write, 'backend is missing, which would turn WireGuard off; set it to auto if you mean that');
   }
   const error = podRangeRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null)
     ?? floatingIpRefusal(write.writing.state, object as ConfigMap, old as ConfigMap | null);

@@ -12,7 +12,7 @@ export interface Layout {
   readonly routes: readonly OverlayRoute[];
   /** Pod subnets whose packets may enter and leave this host only through the tunnel. */
   readonly encrypted: readonly Subnet[];
-  /** Addresses of nodes that pods reach through the tunnel. */
+  /** Addresses of nodes that pods reach only through the tunnel. */
   readonly nodeAddresses: readonly string[];
   /** Addresses within `encrypted` that trial probes reach over the LAN. */
   readonly lanTrials: readonly string[];
@@ -38,7 +38,8 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
   const { subnet: own, detours } = topology;
   const encrypted = detours.filter(({ path }) => path.way !== 'direct');
   const tunneled = own === null ? [] : encrypted.filter(({ path }) => path.way !== 'none');
-  const addressed = tunneled.filter(({ path }) => path.nodeTraffic !== 'none');
+  const hasNodeTraffic = ({ path }: DetourRemote): boolean => path.nodeTraffic !== 'none';
+  const guarded = encrypted.filter(hasNodeTraffic), addressed = tunneled.filter(hasNodeTraffic);
   const onTrial = own === null ? [] : detours.filter(({ path }) => path.trial !== null);
   const lanTrials = onTrial.filter(({ path }) => path.trial === 'direct' || path.way === 'direct');
 
@@ -50,7 +51,7 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
   const routes = [
     // Other routes go with their device. Without these, packets would then take the default route, in the clear.
     ...[...new Set([...podRanges, ...encrypted.map(({ subnet }) => subnet)].map(formatSubnet))].map((to) => route(to, { type: 'blackhole' })),
-    ...addressed.map(({ address }) => route(`${address}/32`, { type: 'blackhole', table: 'pods' })),
+    ...guarded.map(({ address }) => route(`${address}/32`, { type: 'blackhole', table: 'pods' })),
     ...tunneled.map((remote) => route(formatSubnet(remote.subnet), tunnel, narrowed(remote))),
     ...addressed.map((remote) => route(`${remote.address}/32`, tunnel, narrowed(remote), { table: 'pods' })),
     ...addressed.filter(({ address, path }) => path.nodeTraffic === 'all' && !outside.has(address))
@@ -63,7 +64,7 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
   return {
     peers: peersOf(tunneled), routes,
     encrypted: encrypted.map(({ subnet }) => subnet),
-    nodeAddresses: addressed.map(({ address }) => address),
+    nodeAddresses: guarded.map(({ address }) => address),
     lanTrials: lanTrials.flatMap(({ subnet }) => trialAddress(subnet) ?? []),
   };
 }

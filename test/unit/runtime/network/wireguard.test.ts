@@ -35,7 +35,9 @@ test('a LAN needs nothing, with or without the tools, and any other path is drop
   for (const publicKey of [null, keyOf(2)]) assert.equal(hostOf([node(1), node(2, { publicKey })], 'n1').routes, []);
   for (const [backend, address] of [['wireguard', '10.0.0.2'], ['adaptive', '10.0.1.2']]) {
     const { routes, peers, encrypted } = hostOf([node(1), node(2, { address, publicKey: null })], 'n1', backend);
-    assert.equal([routes, peers, encrypted], [[{ type: 'blackhole', table: 'main', to: '10.244.2.0/24' }], [], [parseSubnet('10.244.2.0/24')]]);
+    assert.equal([peers, encrypted], [[], [parseSubnet('10.244.2.0/24')]]);
+    assert.equal(routes.map(({ type, table, to }) => `${type} ${table} ${to}`),
+      ['blackhole main 10.244.2.0/24', ...backend === 'wireguard' ? ['blackhole pods 10.0.0.2/32'] : []]);
   }
 });
 
