@@ -14,7 +14,7 @@ import { cpuMs, residentBytes } from './process.ts';
 
 const namespace = '/api/v1/namespaces/default', pods = `${namespace}/pods`, configMaps = `${namespace}/configmaps`;
 const podsPerNode = 30, podsPerApplication = 250, applicationsPerService = 10;
-const clients = 64, pageSize = 500, probeEveryMs = 50, restMs = 20_000, bindTimeoutMs = 300_000;
+const clients = 64, pageSize = 500, probeEveryMs = 50, restMs = 10_000, bindTimeoutMs = 300_000;
 
 export async function benchLarge(): Promise<void> {
   const total = sizeFrom('SHOAL_BENCH_PODS', 150_000), nodes = Math.ceil(total / podsPerNode);
@@ -57,7 +57,8 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
   const megabytes = (peer: TestPeer): number => (residentBytes(peer.pid()) ?? NaN) / 2 ** 20;
   const cpuSeconds = (): number => members.reduce((sum, peer) => sum + (cpuMs(peer.pid()) ?? NaN), 0) / 1_000;
   const rows: string[][] = [], all: number[] = [], pending = new Set<Promise<void>>();
-  let turn = 0, failed = 0, phaseFrom = 0, memberMost = 0, workerMost = 0, startMs = performance.now(), startCpu = cpuSeconds();
+  const failures: string[] = [];
+  let turn = 0, phaseFrom = 0, memberMost = 0, workerMost = 0, startMs = performance.now(), startCpu = cpuSeconds();
 
   async function probe(api: Api, name: string): Promise<void> {
     const calls = [
@@ -68,8 +69,9 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
     ];
     for (const call of calls) {
       const sentMs = performance.now();
-      all.push(await call().then(() => performance.now() - sentMs, () => Infinity));
-      if (all.at(-1) === Infinity) return void (failed += 1);
+      const failure = await call().then(() => null, String);
+      all.push(failure === null ? performance.now() - sentMs : Infinity);
+      if (failure !== null) return void failures.push(failure);
     }
   }
 
@@ -90,7 +92,7 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
     endPhase(name) {
       rows.push([name, count((performance.now() - startMs) / 1_000), count(cpuSeconds() - startCpu),
         ...latencies(all.slice(phaseFrom)), count(memberMost), count(workerMost)]);
-      console.log(`  ${name} (${rows.at(-1)?.[1]} s)`);
+      console.log(`  ${name} (${rows.at(-1)?.[1]} s, p99 ${rows.at(-1)?.[5]} ms)`);
       [phaseFrom, memberMost, workerMost, startMs, startCpu] = [all.length, 0, 0, performance.now(), cpuSeconds()];
     },
     async stop() {
@@ -98,7 +100,7 @@ function startMeter(apis: readonly Api[], members: readonly TestPeer[], worker: 
       await Promise.all(pending);
       printTable('Three members and a worker', ['', 's', 'CPU s', 'calls', 'p50 ms', 'p99 ms', 'max ms', 'member MB', 'worker MB'],
         [...rows, ['all', '', '', ...latencies(all), '', '']]);
-      console.log(`  failed calls: ${failed}`);
+      console.log(`  failed calls: ${failures.length}${failures.length === 0 ? '' : `; the first: ${failures[0]}`}`);
     },
   };
 }

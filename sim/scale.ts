@@ -57,8 +57,8 @@ const phaseMsMax = 15 * 60_000;
 const restMs = 30_000;
 /** With workers, traffic at rest is counted once the pods' Events and the nodes' first probes are written. */
 const settleMs = 10_000, workersRestMs = 10_000;
-/** How fast workers are switched on. */
-const workersPerSecond = 100;
+/** Workers are switched on in waves. */
+const workersPerWave = 500, waveMs = 3_000;
 const zones = 3;
 /** Room for the pods of a lost zone. */
 const largeMachine = { cpuMilli: 8_000, memoryBytes: 32 * 1024 ** 3, pods: 110 };
@@ -92,7 +92,7 @@ export function runScale(options: ScaleOptions): World {
   };
   for (const { number } of world.machines.slice(0, members)) world.start(number);
   for (const [at, { number }] of world.machines.slice(members).entries()) {
-    world.heap.at((1 + at / workersPerSecond) * 1_000, () => world.start(number));
+    world.heap.at(1_000 + Math.floor(at / workersPerWave) * waveMs, () => world.start(number));
   }
   phase('every Node is Ready', () => countReady(world) === peers);
   deploy(world, pods);

@@ -71,7 +71,12 @@ export function createSessions(core: Core, cluster: Cluster, health: HealthFeed,
   const due = new Set<Session>(), queued = new Set<Session>(), syncing = new Set<Session>();
   let writes = 0, isPacing = false, pacedVersion = 0;
 
-  const send = (worker: PeerId, message: ToWorker): void => links?.send(worker, encodeWorkerMessage(message));
+  function send(worker: PeerId, message: ToWorker): void {
+    const frame = encodeWorkerMessage(message);
+    // Simulated workers then share each chunk of the shared objects, and parse it once.
+    if (message.type === 'update') core.once.wrote(frame, message);
+    links?.send(worker, frame);
+  }
 
   function forget(session: Session): void {
     sessions.delete(session.worker);

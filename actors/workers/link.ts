@@ -117,7 +117,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     readinessChanged: () => session?.readinessChanged(),
     frame(from, frame) {
       if (session?.member !== from) return;
-      const message = decodeWorkerMessage(frame);
+      const message = core.once.frame(frame, () => decodeWorkerMessage(frame));
       if (isRefusal(message)) core.trace('wire', 'refused', { from, why: message.refused });
       else if (message.type === 'relayed') hooks.relayed(message.peer, message.frame);
       else if (message.type === 'alive' || message.type === 'update') session.message(message);

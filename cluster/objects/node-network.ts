@@ -1,5 +1,6 @@
 // A Node's place in the network: its address and its pod subnet.
 
+import { memoize } from '../memoize.ts';
 import { formatAddress, isIpv4, parseSubnet } from './ipv4.ts';
 import type { Subnet } from './ipv4.ts';
 import type { Node } from './types.ts';
@@ -15,10 +16,10 @@ export function internalAddress(node: Node): string | null {
 }
 
 /** Null if the node has no subnet, or one that is too large or too small to route. */
-export function podSubnet(node: Node): Subnet | null {
+export const podSubnet = memoize((node: Node): Subnet | null => {
   const subnet = parseSubnet(node.spec?.podCIDR ?? '');
   return subnet !== null && subnet.prefix >= 16 && subnet.prefix <= 30 ? subnet : null;
-}
+});
 
 /** The UDP and TCP port on which a node answers path probes. */
 export const pathProbePort = 8473;

@@ -38,11 +38,11 @@ export function applyUpdate(
   held: HeldSet, head: UpdateHead, pieces: readonly Piece[], once: OncePort,
 ): { readonly held: HeldSet; readonly changed: readonly Changed[] } | null {
   const { revision, level, serviceCidr, complete } = head, sharedId = `${head.epoch}.${head.sharedRevision}`;
-  const own = applyLines(held.own, linesIn(pieces, 'own'), complete.own, revision);
+  const own = applyLines(held.own, linesIn(pieces, 'own', once), complete.own, revision);
   const hasShared = complete.shared || pieces.some(({ section }) => section === 'shared');
   const shared = !hasShared ? { contents: held.shared, changes: [], concerns: concernsOf([]) }
     : once.named(`${held.sharedId}-${sharedId}`, () => {
-      const step = applyLines(held.shared, linesIn(pieces, 'shared'), complete.shared, head.sharedRevision);
+      const step = applyLines(held.shared, linesIn(pieces, 'shared', once), complete.shared, head.sharedRevision);
       return step && { ...step, contents: once.named(sharedId, () => step.contents), concerns: sharedConcerns(step) };
     });
   if (own === null || shared === null) return null;

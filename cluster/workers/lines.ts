@@ -3,6 +3,7 @@
 import type { ObjectKey } from '../ids.ts';
 import { workerLimits } from '../limits/workers.ts';
 import type { KubeObject } from '../objects/types.ts';
+import type { OncePort } from '../ports.ts';
 import type { Piece, UpdateFrame, UpdateHead } from '../protocol/workers.ts';
 
 /** Null deletes the object. `kept` says that the worker has it already. Of two lines for one key, the later counts. */
@@ -22,10 +23,10 @@ export function* chunksOf(lines: Iterable<Line>): Generator<Uint8Array, void, vo
   if (text !== '') yield encoder.encode(text);
 }
 
-export function* linesIn(pieces: readonly Piece[], section: Piece['section']): Generator<Line, void, void> {
-  for (const piece of pieces) {
-    if (piece.section !== section) continue;
-    for (const text of decoder.decode(piece.data).split('\n')) if (text !== '') yield JSON.parse(text) as Line;
+export function* linesIn(pieces: readonly Piece[], section: Piece['section'], once: OncePort): Generator<Line, void, void> {
+  for (const { section: own, data } of pieces) {
+    if (own !== section) continue;
+    yield* once.frame(data, () => decoder.decode(data).split('\n').filter((text) => text !== '').map((text) => JSON.parse(text) as Line));
   }
 }
 

@@ -3,6 +3,7 @@
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { internalAddress, owningPeer, podSubnet, probeAddress, runsProcesses } from '../../../cluster/objects/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
@@ -35,7 +36,7 @@ export interface Probers {
 export function probersIn(state: State): Probers {
   const nodes = list<Node>(state, resources.nodes), known = cache.get(nodes);
   if (known !== undefined) return known;
-  const all = nodes.flatMap((node) => proberOf(node) ?? []);
+  const all = nodes.map(proberOf).filter((prober) => prober !== null);
   const reporters = new Map<string, readonly Prober[]>();
   for (const prober of all) for (const { node } of prober.report.paths) reporters.set(node, [...reporters.get(node) ?? [], prober]);
   const probers = { all, reporters, positions: new Map(all.map(({ node }, at) => [node, at])) };
@@ -43,13 +44,13 @@ export function probersIn(state: State): Probers {
   return probers;
 }
 
-function proberOf(node: Node): Prober | null {
+const proberOf = memoize((node: Node): Prober | null => {
   const report = reportOf(node), peer = owningPeer(node);
   const onHost = runsProcesses(node);
   const ip = onHost ? internalAddress(node) : probeAddress(podSubnet(node));
   if (report === null || peer === null || ip === null) return null;
   return { node: node.metadata.name, ip, onHost, peer: peerId(peer), report };
-}
+});
 
 /** The `round`th batch of the items, which wrap around. Counting from `first` spreads the probes over all nodes. */
 export function batchOf<Item>(items: readonly Item[], round: number, first = 0): readonly Item[] {
