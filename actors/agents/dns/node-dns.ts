@@ -34,17 +34,16 @@ export function withStandby(
   if (at < 0) return [own];
   let unready: string | null = null;
   // A worker knows no other node's pods, so it can't apply their egress policies to their queries.
-  const members = membersAmong(nodes), { name } = (nodes[at] as Node).metadata;
-  const first = lowerBound(members, ({ metadata }) => (metadata.name <= name ? -1 : 1));
+  const members = positionsOfMembers(nodes), first = lowerBound(members, (position) => (position <= at ? -1 : 1));
   for (let step = 0; step < members.length; step += 1) {
-    const node = members[(first + step) % members.length] as Node, standby = node === nodes[at] ? null : serverOf(node);
+    const node = nodes[members[(first + step) % members.length] ?? at] as Node, standby = node === nodes[at] ? null : serverOf(node);
     if (standby !== null && isReadyNode(node)) return [own, standby];
     unready ??= standby;
   }
   return unready === null ? [own] : [own, unready];
 }
 
-const membersAmong = memoize((nodes: readonly Node[]) => nodes.filter((node) => !isWorkerNode(node)));
+const positionsOfMembers = memoize((nodes: readonly Node[]) => nodes.flatMap((node, at) => ('metadata' in node && isWorkerNode(node) ? [] : at)));
 
 /** The address of a node's DNS server on the pod network. */
 export function serverOf(node: Node): string | null {

@@ -22,7 +22,7 @@ import type { Memory } from './view.ts';
 import { involves, startVolumeWorker } from './volume.ts';
 import type { VolumeWorker } from './volume.ts';
 
-const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, volumeRecords]);
+const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, storageNodes, volumeRecords]);
 /** Simulated peers share the changes, and so this pass over them. */
 const storageChanges = memoizeLong((changes: readonly Change[]) => changes.filter(({ key }) => followed.has(splitKey(key).resource)));
 

@@ -97,6 +97,8 @@ test('the standby is the next ready node on the pod network', () => {
   const nodes = [node(0), node(1), node(2, 'Unknown'), node(3, 'True', 'process://1')];
   assert.equal(withStandby('10.244.0.1', nodes), ['10.244.0.1', '10.244.1.1']);
   assert.equal(withStandby('10.244.1.1', nodes), ['10.244.1.1', '10.244.0.1']);
+  const worker = { ...node(1), metadata: { labels: { 'shoal.dev/worker': 'true' } } };
+  assert.equal(withStandby('10.244.0.1', [node(0), worker, node(2)]), ['10.244.0.1', '10.244.2.1']);
   assert.equal(withStandby('10.244.0.1', [node(0)]), ['10.244.0.1']);
   assert.equal(withStandby('127.53.1.1', nodes), ['127.53.1.1']);
 });
