@@ -28,7 +28,8 @@ export function listensEverywhere({ apiHosts, listen }: Settings): boolean {
 export const storedPodRange = (state: State): string | undefined => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'];
 
 /** The settings that this peer stores if it comes to lead a cluster that has none. */
-export function initialNetworkConfig(dir: string, { hostIP, network }: Settings): NetworkConfig {
+export function initialNetworkConfig(dir: string, { hostIP, network, membership }: Settings): NetworkConfig {
   const clusterCIDR = chooseClusterCidr(readRoutes(), isLoopback(hostIP) ? dir : null);
-  return { ...defaultNetworkConfig, clusterCIDR, ...network };
+  // Only a cluster that this peer founds is sure to have no member of an earlier release.
+  return { ...defaultNetworkConfig, clusterCIDR, ...membership === 'none' && { backend: 'adaptive' }, ...network };
 }
