@@ -11,7 +11,7 @@ const readinessProbe = { tcpSocket: { port: 8080 }, periodSeconds: 1 };
 const graceful = { containers: [{ ...web, readinessProbe, lifecycle: { preStop: { sleep: { seconds: 3 } } } }] };
 
 async function main(): Promise<void> {
-  const cluster = await startHostCluster({ lans, inMemory: true });
+  const cluster = await startHostCluster({ lans, inMemory: true, flags: ['--pod-network', 'auto'] });
   const first = cluster.peer(1), second = cluster.peer(2), third = cluster.peer(3);
   await measure('Two applications on three hosts, 200 requests a second', cluster, graceful, {
     'steady': () => sleep(steadyMs),
