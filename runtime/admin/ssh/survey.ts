@@ -49,7 +49,12 @@ if dpkg-query -s shoal 2>/dev/null | grep -qx "Status: [a-z]* ok installed"; the
 elif [ -x ${installPaths.archive} ]; then shoal=${installPaths.archive}
 else shoal=$(command -v shoal || true); [ "$(readlink -f "$shoal")" != "$(readlink -f ${installPaths.deb})" ] || shoal=
 fi
-if [ -n "$shoal" ] && version=$("$shoal" --version); then say shoal "$shoal"; say version "$version"; fi
+case $shoal in
+  "") version=;;
+  ${installPaths.deb}|${installPaths.archive}) version=$(grep -m1 '"version"' "\${shoal%/bin/shoal}/package.json" | cut -d'"' -f4);;
+  *) version=$("$shoal" --version || true);;
+esac
+if [ -n "$version" ]; then say shoal "$shoal"; say version "$version"; fi
 dir=$(sed -n "s/^X-DataDirectory=//p" ${servicePaths.unit} 2>/dev/null || true)
 [ -n "$dir" ] || dir=${quote(dir ?? '/var/lib/shoal')}
 say dir "$dir"
