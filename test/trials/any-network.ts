@@ -85,7 +85,7 @@ const networks: Readonly<Record<string, { start(): Promise<HostCluster>; run(clu
         await eventually('the log', () => peer(2).kubectl('logs', 'web-3'), 'logged');
         assert.equal((await peer(2).kubectl('exec', 'web-3', '--', 'sh', '-c', 'busybox yes | busybox head -c 500000')).length, 499_999);
         await eventually('metrics', async () => (await peer(2).kubectl('top', 'nodes')).match(/^host-\d +\d+m/gm)?.length, 3);
-        assert.equal(await peer(2).kubectl('get', '--raw', '/api/v1/namespaces/default/services/web:80/proxy/cgi-bin/from').then(() => 'ok'), 'ok');
+        assert.match(await peer(2).kubectl('get', '--raw', '/api/v1/namespaces/default/services/web:80/proxy/'), /^web-\d$/);
         assert.equal(await peer(2).kubectl('get', '--raw', '/api/v1/namespaces/default/pods/web-3/proxy/'), 'web-3');
         assert.equal(await whoAmI(peer(3), three), 'system:serviceaccount:default:default');
       });
@@ -104,7 +104,7 @@ const networks: Readonly<Record<string, { start(): Promise<HostCluster>; run(clu
         await peer(1).apply(claim, { ...pod, spec: { ...pod.spec, nodeSelector: { 'kubernetes.io/hostname': 'host-2' } } });
         await until('a write', () => peer(1).kubectl('exec', 'replicated', '--', 'sh', '-c', 'echo kept >/data/file && busybox sync /data/file && echo ok'), patienceMs);
         await expectProblems(peer(1), ['TooFewVoters']);
-        console.log(await shoal(peer(1), 'volume', 'list'));
+        assert.match(await shoal(peer(1), 'volume', 'list'), /Healthy +3\/3/);
         await peer(1).kubectl('delete', 'pod/replicated', 'pvc/replicated');
       });
       await step('traffic outlives the relay\'s peer', async () => {
@@ -201,7 +201,7 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys
     await network.run(cluster);
   } catch (error) {
     printLogs(cluster.peers);
-    for (const peer of cluster.peers) console.log(`\n── ${peer.name} ──\n${(await peer.run(['sh', '-c', 'wg; ip -4 route show table all | grep metric'])).stdout}`);
+    for (const peer of cluster.peers) console.log(`\n── ${peer.name} ──\n${(await peer.run(['sh', '-c', 'wg show $(ip -oneline link | grep -o "shoalw[0-9a-f]*"); ip -4 route show table all | grep metric'])).stdout}`);
     throw error;
   } finally {
     await cluster.close();
