@@ -146,7 +146,8 @@ function decodeCustom(
     const { field, value: wrong, detail } = embedding.error;
     return cannot(`${field}: Invalid value: ${JSON.stringify(wrong)}: ${detail}`);
   }
-  const inexact = inexactAt(whole, '');
+  // A status may be rounded. Controllers report times in nanoseconds there, and stop working if they can't.
+  const inexact = inexactAt({ ...whole as JsonObject, status: null }, '');
   if (inexact !== null) {
     return cannot(`${inexact}: Invalid value: ${inexactInteger}; use a string`);
   }
