@@ -39,7 +39,7 @@ export async function podOn(cluster: HostCluster, host: HostPeer): Promise<End> 
   return { host, pid: State.Pid, ip: pod?.status?.podIP ?? '' };
 }
 
-async function vethOn(host: Host, subnet: number, neighbour: Host): Promise<End> {
+export async function vethOn(host: Host, subnet: number, neighbour: Host): Promise<End> {
   // The namespace lives until its process sees the end of its input, which is when this one exits.
   const holder = host.spawn(['unshare', '--net', 'sh', '-c', 'echo ready; exec cat >/dev/null 2>&1']);
   await once(holder.stdout as Readable, 'data');

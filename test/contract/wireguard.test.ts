@@ -49,6 +49,10 @@ hostTest('pod traffic crosses two NATs through a relay, never leaves in the clea
     for (const [from, ip] of [[two, '10.244.3.1'], [three, '10.244.2.1'], [one, '10.244.3.1'], [one, two.ip], [two, three.ip]]) {
       await until(`${from.name} to reach ${ip}`, () => pings(from, ip, 3_000), 60_000);
     }
+    for (const port of ['7443', '8080']) three.spawn(['busybox', 'httpd', '-f', '-p', `0.0.0.0:${port}`, '-h', three.dir], join(three.dir, 'log'));
+    const fetched = async (from, url) => (await from.run(['timeout', '10', 'busybox', 'wget', '-O-', `http://${url}/none`])).stderr;
+    await until('the servers', async () => /404/.test(await fetched(two, '10.244.3.1:8080')) && /404/.test(await fetched(three, '127.0.0.1:7443')), 60_000);
+    assert.match(await fetched(two, '10.244.3.1:7443'), 'refused', 'peers must not come to depend on the tunnel');
     assert.match(await three.ok(['ip', 'route', 'get', '10.244.2.9']), /shoalw[^]* mtu 1300/);
     assert.not.match(await three.ok(['ip', 'route', 'get', '10.244.2.0']), 'mtu', 'trial probes keep the full MTU');
 
@@ -56,6 +60,9 @@ hostTest('pod traffic crosses two NATs through a relay, never leaves in the clea
     assert.is(await one.ok(['wg', 'show', await deviceOf(one), 'peers']), offers[1].publicKey);
     assert.equal(await Promise.all([pings(three, '10.244.1.1'), pings(one, '10.244.3.1'), pings(two, '10.244.1.1')]), [false, false, true]);
 
+    await two.ok(['ip', 'route', 'add', '10.244.1.0/25', 'via', '10.88.1.254']);
+    assert.not.ok(await pings(two, '10.244.1.1'), 'a route of the host\'s own leads nowhere');
+    await two.ok(['ip', 'route', 'delete', '10.244.1.0/25']);
     await two.ok(['ip', 'link', 'delete', await deviceOf(two)]);
     await two.ok(['nft', 'flush ruleset']);
     assert.not.ok(await pings(two, '10.244.1.1'));
