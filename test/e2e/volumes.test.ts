@@ -1,13 +1,14 @@
 // Volumes, tokens and pull secrets on one real peer with Docker.
 
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apiAccessPath } from '../../cluster/objects/volumes.ts';
+import { standInName, startStandIn } from '../csi-driver.ts';
 import { makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { clusterTests, until } from './cluster.ts';
@@ -82,6 +83,35 @@ step('the token and the scratch space go with the pod, and the data with the cla
   await peer.kubectlOk('delete', 'pvc/data', 'pod/second');
   await until('the volume is gone', async () => (await peer.api.json('GET', '/api/v1/persistentvolumes')).items.length === 0, waitMs);
   assert.equal(readdirSync(join(peer.dir, 'volumes')), []);
+});
+
+step('a CSI volume stays mounted while its peer and its driver restart, and is unmounted before its pod goes', async ({ dir, peers: [peer] }) => {
+  const start = () => startStandIn(join(peer.dir, 'kubelet'), join(dir, 'csi-data'), process.getuid() === 0);
+  const methods = () => driver.calls.map(({ method }) => method);
+  let driver = await start();
+  try {
+    const size = { storage: '1Mi' }, shared = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
+    await peer.api.json('POST', '/apis/storage.k8s.io/v1/csidrivers', { metadata: { name: standInName }, spec: { attachRequired: false, fsGroupPolicy: 'File' } });
+    await peer.api.json('POST', '/api/v1/persistentvolumes',
+      { metadata: { name: 'csi' }, spec: { ...shared, capacity: size, csi: { driver: standInName, volumeHandle: 'disk' } } });
+    await create(peer, 'PersistentVolumeClaim', 'csi', { spec: { ...shared, resources: { requests: size } } });
+    await createPod(peer, 'csi', { volumeMounts: [{ name: 'data', mountPath: '/data', subPath: 'db' }] },
+      { securityContext: { fsGroup: 2000 }, volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'csi' } }] });
+    await reaches(peer, 'csi', running);
+    assert.equal(methods(), ['stage', 'publish']);
+    if (process.getuid() === 0) assert.is(await run(peer, 'csi', 'busybox stat -c %g /data'), '2000\n');
+
+    driver.stop();
+    await peer.kill();
+    await peer.start();
+    driver = await start();
+    await until('a write', () => run(peer, 'csi', 'echo kept > /data/row').then(() => true, () => false), waitMs);
+    await peer.kubectlOk('delete', 'pod/csi', 'pvc/csi', 'pv/csi');
+    await until('the volume is unstaged', async () => methods().length > 1, waitMs);
+    assert.equal([methods(), readFileSync(join(dir, 'csi-data/disk/db/row'), 'utf8')], [['unpublish', 'unstage'], 'kept\n']);
+  } finally {
+    driver.stop();
+  }
 });
 
 // [sig-node] ImageVolume should succeed with pod and pull policy of Always
