@@ -10,6 +10,7 @@ import { GrpcError } from '../host/grpc/service.ts';
 import { watchDrivers } from './csi/drivers.ts';
 import { expandVolume, inspectMounts, mountVolume, unmountVolume } from './csi/mounting.ts';
 import { openMountRecords } from './csi/records.ts';
+import { shareMounts } from './volumes/kubelet-root.ts';
 
 export interface CsiOptions {
   /** The peer's directory. */
@@ -25,6 +26,7 @@ export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPo
   const drivers = watchDrivers(join(kubeletRoot, 'plugins_registry'),
     () => deliver({ type: 'host', port: 'csi', event: { registered: drivers.list() } }), log);
   const busy = new Set<string>();
+  let shared: Promise<void> | undefined;
 
   async function exclusively<T>(volume: CsiVolume, work: (endpoint: string) => Promise<T>): Promise<T> {
     const name = uniqueVolumeName(volume), endpoint = drivers.endpointOf(volume.driver);
@@ -44,6 +46,8 @@ export function createCsi({ dir, kubeletRoot, deliver, log }: CsiOptions): CsiPo
         await drivers.refresh(call.driver);
         return {};
       case 'mount':
+        // Sharing may bind the root onto itself, which would hide any mount made before and keep it for ever.
+        await (shared ??= shareMounts(kubeletRoot).catch((error: Error) => log(`can't make ${kubeletRoot} a shared mount: ${error.message}`)));
         await exclusively(call.mount.volume, (endpoint) => mountVolume(records, endpoint, kubeletRoot, call));
         return {};
       case 'unmount': {

@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert';
 import { GrpcError } from '../../runtime/host/grpc/service.ts';
 import { createCsi } from '../../runtime/storage/csi.ts';
 import { findCsiLeftovers } from '../../runtime/storage/csi/removal.ts';
+import { shareMounts } from '../../runtime/storage/volumes/kubelet-root.ts';
 import { unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
 import { standInName, startStandIn } from '../csi-driver.ts';
 import { until } from '../e2e/cluster.ts';
@@ -114,6 +115,7 @@ test('a refusal leaves no record, a call that may still take effect does, and a 
 (canMount ? test : test.skip)('a mount that has vanished is not intact, and one that the driver leaves is not forgotten', () => withNode(async (node) => {
   await node.ok(mount(published));
   const { targetPath } = node.driver.calls[0].request;
+  await shareMounts(node.root);
   execFileSync('umount', [targetPath]);
   assert.equal(await node.mounts(), ['uid-1 unsure']);
   await node.ok(mount(published));
