@@ -63,7 +63,7 @@ needingHosts(test, false)('the real adapter keeps the contract, and its link goe
       return { child, lines: createInterface(child.stdout) };
     }));
     const [, second] = hosts.all;
-    const rules = { all: 'ct state established accept; drop', probes: 'ip protocol udp drop', large: 'ip length > 1360 drop' };
+    const rules = { all: 'ct state established accept; drop', probes: 'ip protocol udp drop', large: 'ip length > 1355 drop' };
     await keepsContract({
       async call(at, method, argument) {
         nodes[at].child.stdin.write(`${JSON.stringify({ method, argument })}\n`);

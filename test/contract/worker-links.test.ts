@@ -27,10 +27,10 @@ async function call(member, options = {}) {
 }
 
 async function attach(member, worker): Promise<void> {
-  const heard = member.of('join-message').length;
+  const heard = () => member.of('join-message').filter(({ from }) => from === worker.peerId).length, before = heard();
   worker.workers.open(member.peerId);
   worker.sendJoin(member.peerId, Buffer.from('attach'));
-  await member.next('join-message', heard + 1);
+  await until('the worker to speak', () => heard() > before, 30_000);
   member.workers.open(worker.peerId);
 }
 
@@ -65,9 +65,14 @@ test('a worker gets in while strangers fill the room, and its new connection rep
   const old = await call(member, { privateKey });
   member.workers.expect((peer) => peer === old.peerId);
   await attach(member, old);
-  const strangers = await Promise.all(Array.from({ length: limits.strangersMax }, () => call(member)));
-  for (const stranger of strangers) stranger.sendJoin(member.peerId, Buffer.from('hello'));
-  await member.next('join-message', 1 + strangers.length);
+  // A stranger that stays silent is sent away, so each speaks as soon as it has connected, and keeps speaking.
+  const strangers = [], greet = () => strangers.forEach((stranger) => stranger.sendJoin(member.peerId, Buffer.from('hello')));
+  while (strangers.length < limits.strangersMax) {
+    strangers.push(await call(member));
+    greet();
+  }
+  const hasSpoken = ({ peerId }) => member.of('join-message').some(({ from }) => from === peerId);
+  await until('all strangers to speak', () => strangers.every(hasSpoken), 30_000);
   const restarted = await call(member, { privateKey });
   await member.next('disconnected');
   await attach(member, restarted);
