@@ -9,7 +9,8 @@ const minute = 60_000;
 
 export async function runJob({ files, kind, user }, slot) {
   const startMs = performance.now(), place = await placeFor(files, user);
-  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 30 * minute] : [[], 15 * minute];
+  // A simulation gets hardly any CPU time until the last cluster has stopped, so its limit covers the whole run.
+  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 60 * minute] : [[], 15 * minute];
   const env = [...user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`], `SHOAL_TEST_SLOT=${slot}`, 'SHOAL_SHARED_HOST=1'];
   const child = place.spawn([...priority, 'env', ...env, process.execPath, '--disable-warning=ExperimentalWarning', ...nodeArguments(files)]);
   let output = '';

@@ -9,12 +9,12 @@ import { formatSubnet } from '../../../../../cluster/objects/ipv4.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import { featureLevels } from '../../../../../cluster/release.ts';
 import { list } from '../../../../../cluster/state/query.ts';
-import { contentsOf } from '../../../../../cluster/state/state.ts';
+import { contentsOf, moveOn } from '../../../../../cluster/state/state.ts';
 import { addNode, create, createWorld, patch, remove } from '../leader-world.ts';
 
 function cluster(clusterCIDR = '10.244.0.0/16', level = featureLevels.initial) {
   const world = createWorld();
-  Object.assign(contentsOf(world.state), { level });
+  moveOn(world.state, { ...contentsOf(world.state), level });
   world.lead();
   for (const n of [1, 2, 3]) addNode(world, n, { labels: `topology.kubernetes.io/zone:${n < 3 ? 'a' : 'b'}` });
   world.run(500);
