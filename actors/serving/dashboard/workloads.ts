@@ -6,6 +6,7 @@ import type { ResourceName } from '../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
+import { allowsManyNodes, csiVolumeOf } from '../../../cluster/objects/csi.ts';
 import { failsOver } from '../../../cluster/objects/fencing.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isReplaceable } from '../../../cluster/objects/outages.ts';
@@ -14,6 +15,7 @@ import { claimNamesOf, storage } from '../../../cluster/objects/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/storage.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { ApplicationView, PodView, Workloads } from '../../../cluster/protocol/dashboard.ts';
+import { boundVolumesOf, needsAttachment } from '../../../cluster/state/csi.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -124,7 +126,13 @@ function podView(state: State, pod: Pod, application: string): PodView {
 }
 
 const isFailedOver = (state: State, pod: Pod): boolean =>
-  failsOver(pod) && leaseTermsOf(state, pod) !== null && mobilityOf(state, pod) === 'movable';
+  failsOver(pod) && leaseTermsOf(state, pod) !== null && mobilityOf(state, pod) === 'movable' && !holdsAttachment(state, pod);
+
+/** Such a volume stays attached to a lost node until an operator gives that node up. */
+const holdsAttachment = (state: State, pod: Pod): boolean => boundVolumesOf(state, pod).some((volume) => {
+  const driver = csiVolumeOf(volume)?.driver;
+  return driver !== undefined && !allowsManyNodes(volume) && needsAttachment(state, driver);
+});
 
 function healthOf(pod: Pod, status: string): PodView['health'] {
   if (isTerminating(pod) || pod.status?.phase === 'Succeeded') return 'ended';
