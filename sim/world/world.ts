@@ -185,7 +185,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     at.fuse.begin();
     guarded(at, work);
     observer?.handled(at, life);
-    if (life.release !== undefined && life.member) levels.ran(at.id, life.release, life.peer.state());
+    if (life.release !== undefined) levels.ran(at.id, life.release, life.member ? life.peer.state() : null);
     const observed = { id: at.id, name: at.name, log: life.peer.log, state: life.peer.state };
     if (at.fuse.blown) {
       if (!at.isWorker) checker.died(observed);

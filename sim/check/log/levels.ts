@@ -10,8 +10,8 @@ import { levelSetBy } from '../../../cluster/wire.ts';
 import type { Report } from '../oracle.ts';
 
 export interface LevelCheck {
-  /** A peer has handled an event. */
-  ran(peer: string, release: Release, state: State): void;
+  /** A peer has handled an event. `state` is null until it knows that it is a member; it may confirm a level before that. */
+  ran(peer: string, release: Release, state: State | null): void;
   /** Some peer hands entries to its disk. The first to do so has proposed them. */
   wrote(entries: readonly Entry[]): void;
 }
@@ -26,7 +26,7 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
   return {
     ran(peer, { maxLevel }, state) {
       lastRanMs.set(`${peer}/${maxLevel}`, nowMs());
-      if (levelOf(state) <= maxLevel) return;
+      if (state === null || levelOf(state) <= maxLevel) return;
       report('level-is-supported',
         `${peer} supports feature level ${maxLevel} at most, but applied level ${levelOf(state)}`);
     },

@@ -93,7 +93,9 @@ function checkPod(report: Report, state: State, { type, key, object, previous }:
       `${key} had ${before.status?.phase}, but went back to ${now.status?.phase ?? 'no phase'} at revision `
       + `${revision}`);
   }
-  if (was === '' || returned) checkNode(report, state, node, key);
+  // Users pin such pods to any node, full or not, to see the kubelet reject them.
+  const isMisplaced = before === null && now.spec.nodeSelector?.['absent'] !== undefined;
+  if ((was === '' && !isMisplaced) || returned) checkNode(report, state, node, key);
 }
 
 function checkNode(report: Report, state: State, name: string, because: ObjectKey): void {
