@@ -12,6 +12,8 @@ export const floatingIpLimits = {
   restartLifetimeSeconds: 60,
   /** When announcements follow a change. The last comes after the address has expired on a dead holder. */
   announceAfterMs: [0, 500, 1_500, 3_500, 7_000],
+  /** How often a ready holder announces again. A cut-off node may have drawn clients away, and then died unseen. */
+  refreshMs: 30_000,
   /** A node goes on answering this long after it has yielded to a node that may not know yet: one heartbeat, plus a probe. */
   overlapMs: 3_000,
   /** A stopping peer goes on answering this long after it has told its successors. */

@@ -80,6 +80,15 @@ test('the address leaves a node that is cut off, and stays away when it returns'
   assert.equal([holder(), holders()], [second, 1]);
 });
 
+test('the holder wins back clients that went to a node which has died since', () => {
+  const { scene, lan, holder } = cluster({ virtualIP });
+  scene.pass(20_000);
+  const before = holder(), rival = lan.open({ name: 'cut-off', id: scene.world.machines[0].id }, () => {});
+  rival.hold({ addresses: [virtualIP], lifetimeSeconds: 1, announce: [virtualIP] });
+  assert.is(holder(), undefined);
+  scene.until('clients to return', () => holder() === before, 40_000);
+});
+
 test('a cordon and a planned stop leave no gap', () => {
   const { scene, holder, holders } = cluster({ virtualIP }), first = holder();
   const expectMove = (from) => {

@@ -33,7 +33,7 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
   const check = createDuplicateCheck(services, host, port, recorder, review);
   const known = new Map<PeerId, Fitness>();
   let phase: 'new' | 'unused' | 'running' | 'stopping' | 'stopped' = 'new';
-  let incarnation: number | undefined, timer: unknown = null;
+  let incarnation: number | undefined, timer: unknown = null, refreshAtMs = 0;
   /** Addresses that no other node could take when this peer began to stop. */
   let orphans: readonly string[] = [];
 
@@ -61,10 +61,17 @@ export function createFloatingIpAgent(services: PeerServices, recorder: Recorder
     timer = clock.setTimeout(() => {
       inspect();
       review();
+      refresh();
     }, floatingIpLimits.inspectMs);
     port?.inspect(host?.expect('floatingIp', floatingIpLimits.commandTimeoutMs, (reply) => {
       if (reply?.type === 'inspected' && phase === 'running') support.set(reply.support);
     }) ?? '');
+  }
+
+  function refresh(): void {
+    if (services.nowMs() < refreshAtMs || phase !== 'running' || fitnessOf(services, self.id) !== fitness.ready) return;
+    refreshAtMs = services.nowMs() + floatingIpLimits.refreshMs;
+    holder.announceAgain();
   }
 
   function observe(peer: PeerId): void {

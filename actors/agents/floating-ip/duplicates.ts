@@ -21,7 +21,8 @@ export function createDuplicateCheck(
 
   function conclude({ metadata: { name: ip, uid } }: FloatingIp, reply: FloatingIpReply | null): void {
     const record = floatingIpAt(services.state(), ip);
-    if (record?.metadata.uid !== uid || record.phase !== 'checking' || (reply?.type !== 'free' && reply?.type !== 'in-use')) {
+    const isOwnToCheck = record?.metadata.uid === uid && record.phase === 'checking' && record.holders.includes(services.self.name);
+    if (!isOwnToCheck || (reply?.type !== 'free' && reply?.type !== 'in-use')) {
       return void running.delete(ip);
     }
     const { usedBy: before, ...rest } = record;
