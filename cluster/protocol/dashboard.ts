@@ -146,7 +146,7 @@ export interface ClaimView extends Listed {
   readonly sizeBytes: number;
   /** Null unless it has a local or a replicated volume. Writes need `required` copies in sync. */
   readonly copies: {
-    readonly wanted: number; readonly required: number;
+    readonly required: number;
     readonly all: readonly { readonly node: string; readonly state: string }[];
   } | null;
 }

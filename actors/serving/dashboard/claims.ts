@@ -20,7 +20,7 @@ export function claimView(state: State, claim: PersistentVolumeClaim, volume: Vo
     storageClass: classNameOf(claim),
     sizeBytes: quantityValue(status?.capacity?.['storage'] ?? spec.resources?.requests?.['storage'] ?? '0') ?? 0,
     copies: volume === undefined ? null : {
-      wanted: volume.wantedCopies, required: volume.requiredCopies,
+      required: volume.requiredCopies,
       all: volume.copies.map(({ node, state: copyState }) => ({ node, state: copyState })),
     },
   };
