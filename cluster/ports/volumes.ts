@@ -39,6 +39,8 @@ export interface SetUpCall {
   readonly name: string;
   readonly source: VolumeSource;
   readonly fsGroup?: FsGroup;
+  /** Where backup agents look for a claim's files, below a folder of the pod's volumes: `PV` or `PV/mount`. */
+  readonly alias?: string;
 }
 
 /** Replies with a `path` for a file or directory inside a volume, creating a missing directory. Fails if it leads out. */

@@ -4,7 +4,7 @@
 // Without that link, its volumes are in the data directory. So a new root never moves the files of a running pod.
 
 import { existsSync, readlinkSync } from 'node:fs';
-import { mkdir, readFile, rmdir, stat, symlink } from 'node:fs/promises';
+import { mkdir, readFile, readlink, rmdir, stat, symlink, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { VolumeSource } from '../../../cluster/ports/volumes.ts';
 import { isLinuxRoot } from '../../host/command.ts';
@@ -25,6 +25,9 @@ const folders = {
 } as const satisfies Partial<Record<VolumeSource['kind'], string>>;
 
 export type StoredKind = keyof typeof folders;
+
+/** Holds links to the pod's claims. Backup agents search every folder of a pod's volumes, whatever its name. */
+const claimLinks = 'shoal.dev~claim';
 
 /** Call before the pod's `volumes` folder is created, which shows that the pod has been here before. */
 export async function linkNewPod(storage: StoragePaths, pod: string): Promise<void> {
@@ -53,6 +56,17 @@ export async function volumePath(storage: StoragePaths, pod: string, name: strin
   return path;
 }
 
+/** A link, and not a kubelet's bind mount: it keeps no replicated volume in use, and `rm -r` of the root spares the data. */
+export async function linkClaim(storage: StoragePaths, pod: string, alias: string, path: string): Promise<void> {
+  const folder = linkedFolder(storage, pod);
+  // An agent wants exactly one match.
+  if (folder === null || path === join(folder, 'volumes', folders.nfs, alias)) return;
+  const link = join(folder, 'volumes', claimLinks, alias), target = await ignoring(['ENOENT'], readlink(link));
+  if (target === path) return;
+  await (target === null ? mkdir(dirname(link), { recursive: true }) : unlink(link));
+  await symlink(path, link);
+}
+
 export function findVolume(storage: StoragePaths, pod: string, name: string): string {
   const own = storage.podPath(pod, 'volumes', name);
   return linkedVolumeFolders(storage, pod).map((folder) => join(folder, name)).find((path) => existsSync(path)) ?? own;
@@ -61,7 +75,8 @@ export function findVolume(storage: StoragePaths, pod: string, name: string): st
 /** The folders in the kubelet's root that hold the pod's volumes. */
 export function linkedVolumeFolders(storage: StoragePaths, pod: string): string[] {
   const folder = linkedFolder(storage, pod);
-  return folder === null ? [] : Object.values(folders).map((name) => join(folder, 'volumes', name)).filter((path) => existsSync(path));
+  if (folder === null) return [];
+  return [...Object.values(folders), claimLinks].map((name) => join(folder, 'volumes', name)).filter((path) => existsSync(path));
 }
 
 /** Leaves the pod's folder if a CSI volume is still in it. */

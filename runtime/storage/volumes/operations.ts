@@ -10,7 +10,7 @@ import { diskUsage } from '../../host/disk-usage.ts';
 import { ownedIn } from '../../host/ownership.ts';
 import { updateEtcFile } from './etc-file.ts';
 import { usageOf } from './file-tree.ts';
-import { findVolume } from './kubelet-root.ts';
+import { findVolume, linkClaim } from './kubelet-root.ts';
 import { deleteLocalVolume } from './local.ts';
 import { createMountPoint } from './mount-point.ts';
 import { unmountWithin } from './mounts.ts';
@@ -24,7 +24,11 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
   // This comes first, because `list` finds the pod by its directory.
   if (call.call === 'set-up' || call.call === 'write-file') await createPodDirectory(storage, call.pod);
   switch (call.call) {
-    case 'set-up': return { path: await setUpVolume(storage, call) };
+    case 'set-up': {
+      const path = await setUpVolume(storage, call);
+      if (call.alias !== undefined) await linkClaim(storage, call.pod, call.alias, path);
+      return { path };
+    }
     case 'sub-path': return { path: await prepareSubPath(storage, call) };
     case 'write-file': return { path: await updateEtcFile(storage.podPath(call.pod, 'etc', call.name), call) };
     case 'measure': return measure(storage, call.pod, call.names);

@@ -36,9 +36,10 @@ export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
   const { fsGroup: id, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
   const ownership = id !== undefined && plan.appliesFsGroup
     ? { fsGroup: { id, onRootMismatch: fsGroupChangePolicy === 'OnRootMismatch' } } : {};
+  const alias = plan.alias === undefined ? {} : { alias: plan.alias };
   return {
     name: volume.name,
-    call: { call: 'set-up', pod: pod.metadata.uid, name: volume.name, source: plan.source, ...ownership },
+    call: { call: 'set-up', pod: pod.metadata.uid, name: volume.name, source: plan.source, ...ownership, ...alias },
     readOnly: plan.readOnly,
     optional: isApiAccessVolume(volume),
   };

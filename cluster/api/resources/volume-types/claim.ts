@@ -25,7 +25,7 @@ export const persistentVolumeClaim: VolumeType<VolumeSources['persistentVolumeCl
   },
   plan({ claimName, readOnly }, context) {
     const volume = boundVolume(claimName, context);
-    const plan = 'error' in volume ? volume : planPersistentVolume(volume, readOnly === true, context);
+    const plan = 'error' in volume ? volume : withAlias(planPersistentVolume(volume, readOnly === true, context), volume);
     if ('error' in plan) {
       return { error: `error processing PVC ${context.pod.metadata.namespace}/${claimName}: ${plan.error}` };
     }
@@ -70,6 +70,12 @@ function planPersistentVolume(volume: PersistentVolume, readOnly: boolean, conte
   if (local === null) return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume, or a CSI driver` };
   const mustExist = !isUnused(volume, context.pod, levelOf(context.state));
   return { source: { kind: 'local', handle: local.handle, mustExist }, readOnly: spec.csi?.readOnly ?? false, appliesFsGroup: true };
+}
+
+/** A kubelet keeps a claim under its PersistentVolume's name, except a hostPath. A CSI driver publishes it there itself. */
+function withAlias(plan: VolumePlan | Unavailable, { spec, metadata: { name } }: PersistentVolume): VolumePlan | Unavailable {
+  if ('error' in plan || plan.source.kind === 'csi' || spec.hostPath !== undefined || spec.volumeMode === 'Block') return plan;
+  return { ...plan, alias: spec.csi === undefined ? name : `${name}/mount` };
 }
 
 const planOnHost = ({ path, type = '' }: VolumeSources['hostPath'], appliesFsGroup: boolean): VolumePlan =>

@@ -31,6 +31,8 @@ export interface VolumePlan {
   /** Mount it read-only, whatever the container asks for. */
   readonly readOnly: boolean;
   readonly appliesFsGroup: boolean;
+  /** See `SetUpCall`. */
+  readonly alias?: string;
 }
 
 /** Why a volume can't be set up yet. It becomes a FailedMount event. */

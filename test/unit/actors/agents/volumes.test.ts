@@ -151,6 +151,19 @@ test('a claim is mounted only if its volume is its own and is on this node', () 
   assert.match(world.startPod([{ name: 'tmp', ephemeral: {} }]).create(), 'pod is not owner');
 });
 
+test("a claim is set up under the name that a kubelet gives it", () => {
+  const cases = [
+    [localOn('node-1'), 'pv/mount'], [{ nfs: { server: 'nas', path: '/db' } }, 'pv'], [{ local: { path: '/mnt/ssd' } }, 'pv'],
+    [{ hostPath: { path: '/mnt/ssd' } }, undefined],
+  ];
+  for (const [spec, alias] of cases) {
+    const world = createVolumesWorld();
+    bind(world, spec);
+    world.startPod([data]);
+    assert.is(world.calls.find(({ name }) => name === 'data').alias, alias);
+  }
+});
+
 const provisioned = { 'pv.kubernetes.io/provisioned-by': localProvisioner };
 
 test('a new volume is recorded before its pod starts, and is never created again', () => {

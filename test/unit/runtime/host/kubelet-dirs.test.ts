@@ -94,6 +94,21 @@ test("new pods' volumes go into the root, running pods' stay, and a CSI volume o
   assert.equal([fs.readdirSync(join(host, inRoot)), filesIn('peer/pods')], [['kubernetes.io~csi'], []]);
 });
 
+test("a backup agent finds a claim under its volume's name, and the tear-down spares the data", async () => {
+  const options = peer('peer'), kubeletRoot = { path: await openKubeletRoot(options), holdsVolumes: true }, pod = randomUUID();
+  const call = (request) => new Promise((resolve) =>
+    createVolumes({ ...options, kubeletRoot, deliver: ({ event }) => resolve(event) }).call('op', request));
+  for (const disk of ['old', 'new', 'new']) {
+    put(`${disk}/rows`, disk);
+    const source = { kind: 'host', path: join(host, disk), type: 'Directory' };
+    assert.ok((await call({ call: 'set-up', pod, name: 'data', source, alias: 'pvc-1/mount' })).ok);
+    const found = fs.globSync(join(kubeletRoot.path, 'pods', pod, 'volumes/*/pvc-1/mount'));
+    assert.equal(found.map((path) => fs.readFileSync(join(path, 'rows'), 'utf8')), [disk]);
+  }
+  assert.ok((await call({ call: 'tear-down', pod })).ok);
+  assert.equal([filesIn('lib/kubelet/pods'), filesIn('new')], [[], ['rows']]);
+});
+
 test('logs have the names that collectors read, even with the longest names, and go with their containers', async () => {
   const options = peer('peer'), dirs = await openLogDirs(options), logs = createPodLogs(dirs, options.log);
   const container = (id, name, pod) => ({ id: id.repeat(64), name, attempt: 2, pod: { ...pod, uid: randomUUID() } });
