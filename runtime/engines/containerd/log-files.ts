@@ -1,6 +1,6 @@
 // The log files that containerd writes. CRI leaves it to its client to rotate and read them.
 
-import { renameSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../cluster/limits.ts';
@@ -11,13 +11,21 @@ import { messageOf } from '../shared/errors.ts';
 import type { OpenLog } from '../shared/engine-port.ts';
 import { createLogReader } from '../shared/log-reader.ts';
 import type { LogReader } from '../shared/log-reader.ts';
+import { rotateLog } from '../shared/log-rotation.ts';
 import { hasCode } from './client.ts';
 import type { CriClient } from './client.ts';
 import { label } from './labels.ts';
 import { containerState } from './messages.ts';
 import type { Container } from './messages.ts';
 
-interface ActiveLog { readonly path: string; rotating: boolean; ending: boolean }
+interface ActiveLog {
+  readonly path: string;
+  /** containerd may still write to the older file. */
+  rotating: boolean;
+  /** A call to reopen the log is under way. */
+  reopening: boolean;
+  ending: boolean;
+}
 
 export class LogFiles {
   readonly #cri: CriClient;
@@ -28,7 +36,7 @@ export class LogFiles {
   constructor(cri: CriClient) {
     this.#cri = cri;
     this.#timer = setInterval(() => {
-      for (const [id, log] of this.#active) if (!log.rotating && !log.ending) void this.#rotateIfFull(id, log);
+      for (const [id, log] of this.#active) if (!log.reopening && !log.ending) void this.#rotateIfFull(id, log);
     }, containerdLimits.logCheckMs).unref();
   }
 
@@ -36,7 +44,7 @@ export class LogFiles {
   observe({ id, state, logPath, finishedAtNs }: Container): void {
     const justExited = Math.abs(Date.now() - finishedAtNs / 1e6) < containerdLimits.logFlushMs;
     if ((state === containerState.running || justExited) && !this.#active.has(id)) {
-      this.#active.set(id, { path: logPath, rotating: false, ending: false });
+      this.#active.set(id, { path: logPath, rotating: state === containerState.running && mayBeRotating(logPath), reopening: false, ending: false });
     }
     if (state === containerState.exited) this.end(id);
   }
@@ -111,18 +119,24 @@ export class LogFiles {
 
   async #rotateIfFull(id: string, log: ActiveLog): Promise<void> {
     try {
-      // The file is missing if an earlier rotation stopped halfway.
       const file = statSync(log.path, { throwIfNoEntry: false });
-      if (file !== undefined && file.size < limits.containerLogBytesMax) return;
+      if (!log.rotating && file !== undefined) {
+        if (file.size < limits.containerLogBytesMax) return;
+        rotateLog(log.path);
+      }
       log.rotating = true;
-      if (file !== undefined) renameSync(log.path, `${log.path}.1`);
+      log.reopening = true;
       await this.#cri.call('ReopenContainerLog', { id });
       await sleep(containerdLimits.logFlushMs);
+      log.rotating = false;
     } catch (error) {
       // After any other failure, containerd keeps writing to the old file and the next check tries again.
       if (hasCode(error, 'NOT_FOUND')) this.end(id);
     } finally {
-      log.rotating = false;
+      log.reopening = false;
     }
   }
 }
+
+/** An earlier peer may have stopped between the rename and containerd's reopening. Reopening twice does no harm. */
+const mayBeRotating = (path: string): boolean => existsSync(`${path}.1`) && !statSync(path, { throwIfNoEntry: false })?.size;

@@ -9,11 +9,12 @@
 
 import {
   appendFileSync, closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync, readSync, readdirSync,
-  renameSync, rmSync, statSync, writeFileSync,
+  rmSync, statSync, writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
+import { rotateLog } from '../shared/log-rotation.ts';
 
 export interface Collector {
   /** Takes what is there; true: there is more, and it should be asked again soon. */
@@ -69,7 +70,7 @@ export function createCollector(dir: string, tty: boolean, log: string = join(di
     const parts = records.flatMap(({ bytes, whole }) =>
       [Buffer.from(`${prefix}${whole ? 'F' : 'P'} `), bytes, newline]);
     const size = existsSync(log) ? statSync(log).size : 0;
-    if (size > limits.containerLogBytesMax) renameSync(log, `${log}.1`);
+    if (size > limits.containerLogBytesMax) rotateLog(log);
     if (size === 0) mkdirSync(dirname(log), { recursive: true });
     appendFileSync(log, Buffer.concat(parts), { mode: 0o640 });
   }
