@@ -1,6 +1,6 @@
 // Reports and removes what earlier peers left in this machine's engines and network.
 
-import Dockerode from 'dockerode';
+import { dockerClient } from '../host/libraries.ts';
 import { withApiVersion } from '../engines/docker/api-version.ts';
 import { findEngine } from '../engines/docker/discovery.ts';
 import { isAbandoned, removeAbandoned } from '../network/podnetwork/cleanup.ts';
@@ -9,7 +9,7 @@ import { abandonedContainers, reportAbandoned } from './abandoned.ts';
 
 export async function removeLeftovers(containerdSocket: string | undefined, report: (line: string) => void): Promise<void> {
   if ('version' in await findEngine([undefined])) {
-    const docker = withApiVersion(new Dockerode());
+    const docker = withApiVersion(dockerClient());
     const ids = [...(await abandonedContainers(docker)).values()].flat();
     for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });
     if (ids.length > 0) report(`Removed ${ids.length} containers of earlier peers.`);
@@ -22,5 +22,5 @@ export async function removeLeftovers(containerdSocket: string | undefined, repo
 
 /** Never rejects: an engine that is down has been reported already. */
 export async function reportLeftovers(self: string, warn: (line: string) => void): Promise<void> {
-  await reportAbandoned(withApiVersion(new Dockerode()), self, warn).catch(() => undefined);
+  await reportAbandoned(withApiVersion(dockerClient()), self, warn).catch(() => undefined);
 }

@@ -1,6 +1,6 @@
 // Chooses the container runtime: containerd on request, Docker where an engine answers, else the embedded one.
 
-import Dockerode from 'dockerode';
+import { dockerClient } from '../host/libraries.ts';
 import { withApiVersion } from './docker/api-version.ts';
 import type { ContainersEvent, ContainersPort } from '../../cluster/ports.ts';
 import type { EngineSettings, RuntimeChoice } from './choice.ts';
@@ -105,7 +105,7 @@ async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, nam
     const { removeLeftovers } = await import('./containerd/leftovers.ts');
     removed = await removeLeftovers(endpoint, (peer) => peer === owner);
   } else if ('version' in await selectEngine(dir, true)) {
-    const docker = withApiVersion(new Dockerode());
+    const docker = withApiVersion(dockerClient());
     const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
     for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
     removed = found.length;
@@ -126,7 +126,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
     const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images, podLogs });
-    const docker = withApiVersion(new Dockerode()), features = await dockerFeatures(found && docker, engine, reachesPods);
+    const docker = withApiVersion(dockerClient()), features = await dockerFeatures(found && docker, engine, reachesPods);
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(docker, dir), engine, features });
   }
   if ('isSlow' in discovery) throw new Error(`${problem}; try again once \`docker info\` answers, or use --runtime process`);

@@ -4,7 +4,8 @@
 // What always holds: only what carries this peer's label is seen or touched; making what exists adopts it;
 // the engine's events are a hint that makes us look (inspect), never the truth themselves.
 
-import Dockerode from 'dockerode';
+import type Dockerode from 'dockerode';
+import { dockerClient } from '../host/libraries.ts';
 import type {
   ContainerFact, ContainerResources, ContainerSpec, ContainersEvent, ContainersPort, RuntimeCall, RuntimeFailure, SandboxSpec,
 } from '../../cluster/ports.ts';
@@ -116,7 +117,7 @@ export function createDockerRuntime(options: DockerOptions): DockerRuntime {
 }
 
 function engine(socketPath?: string): Dockerode {
-  return socketPath === undefined ? new Dockerode() : new Dockerode({ socketPath });
+  return socketPath === undefined ? dockerClient() : dockerClient({ socketPath });
 }
 
 /** The engine, whose containers are meant, where they run, and where their last words are. */

@@ -8,6 +8,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { buffer, text } from 'node:stream/consumers';
 import { parseImageName } from '../../../cluster/objects/image-name.ts';
+import { dockerClient } from '../../host/libraries.ts';
 import { readArchive } from '../../engines/images/store/read-archive.ts';
 import type { Archive } from '../../engines/images/store/read-archive.ts';
 import { compressionOf, decompressed } from '../../engines/images/store/streams.ts';
@@ -124,8 +125,7 @@ async function* saveThroughSocket(image: string): AsyncGenerator<Buffer> {
   const { findEngine, otherSockets } = await import('../../engines/docker/discovery.ts');
   const found = await findEngine([undefined, ...process.env['DOCKER_HOST'] ? [] : otherSockets(process.env, homedir())]);
   if ('problem' in found) throw new Error(`${found.problem}; start Docker, or push an archive`);
-  const { default: Dockerode } = await import('dockerode');
-  yield* await new Dockerode(found.socket === undefined ? {} : { socketPath: found.socket }).getImage(image).get() as Chunks;
+  yield* await dockerClient(found.socket === undefined ? {} : { socketPath: found.socket }).getImage(image).get() as Chunks;
 }
 
 function explain(error: unknown): string {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import Dockerode from 'dockerode';
+import { dockerClient } from '../../host/libraries.ts';
 
 export type Discovery =
   | { readonly version: string; readonly socket: string | undefined }
@@ -36,7 +36,7 @@ export async function findEngine(sockets: readonly (string | undefined)[], timeo
   const problems: string[] = [];
   for (const socket of sockets) {
     try {
-      const docker = new Dockerode({ timeout: timeoutMs, ...socket === undefined ? {} : { socketPath: socket } });
+      const docker = dockerClient({ timeout: timeoutMs, ...socket === undefined ? {} : { socketPath: socket } });
       return { version: (await docker.version()).Version, socket };
     } catch (error) {
       const { code, address, message } = error as NodeJS.ErrnoException & { address?: string };

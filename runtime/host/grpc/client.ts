@@ -1,7 +1,8 @@
 // A gRPC client on a Unix socket. It reconnects by itself.
 
-import grpc from '@grpc/grpc-js';
+import type grpc from '@grpc/grpc-js';
 import { pluginLimits } from '../../../cluster/limits/plugins.ts';
+import { loadGrpc } from '../libraries.ts';
 import { decode, encode } from './schema.ts';
 import type { Message } from './schema.ts';
 import { GrpcError } from './service.ts';
@@ -23,7 +24,8 @@ export interface GrpcClient {
 export interface GrpcLimits { readonly messageBytesMax: number; readonly reconnectMs: number }
 
 export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: GrpcLimits = pluginLimits): GrpcClient {
-  const client = new grpc.Client(`unix://${socket}`, grpc.credentials.createInsecure(), {
+  const { Client, credentials } = loadGrpc();
+  const client = new Client(`unix://${socket}`, credentials.createInsecure(), {
     'grpc.enable_http_proxy': 0,
     'grpc.enable_channelz': 0,
     'grpc.enable_retries': 0,
@@ -63,4 +65,4 @@ function codec({ name, methods }: Service, method: string): [string, (value: obj
   return [`/${name}/${method}`, (value) => encode(request, value as never), (bytes) => decode(reply, bytes)];
 }
 
-const errorOf = ({ code, details }: grpc.ServiceError): GrpcError => new GrpcError(grpc.status[code] as GrpcCode, details);
+const errorOf = ({ code, details }: grpc.ServiceError): GrpcError => new GrpcError(loadGrpc().status[code] as GrpcCode, details);

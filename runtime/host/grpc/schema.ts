@@ -1,6 +1,7 @@
 // Turns a message's field table into both a protobufjs codec and a TypeScript type.
 
-import protobuf from 'protobufjs';
+import type protobuf from 'protobufjs';
+import { loadProtobuf } from '../libraries.ts';
 
 /** `int64` also stands for the narrower integers and for enums, which look the same on the wire. */
 interface Scalars { string: string; bool: boolean; int64: number; map: Record<string, string> }
@@ -31,18 +32,19 @@ export function decode<M extends Message>(message: M, bytes: Uint8Array): Decode
   return type.toObject(type.decode(bytes), { defaults: true, longs: Number }) as Decoded<M>;
 }
 
-const root = new protobuf.Root();
+let root: protobuf.Root | undefined;
 const types = new Map<Message, protobuf.Type>();
 
 function typeOf(message: Message): protobuf.Type {
   const known = types.get(message);
   if (known !== undefined) return known;
-  const type = new protobuf.Type(`Message${types.size}`);
+  const { Field, MapField, Root, Type } = loadProtobuf();
+  const type = new Type(`Message${types.size}`);
   types.set(message, type);
-  root.add(type);
+  (root ??= new Root()).add(type);
   for (const [name, [number, kind, rule]] of Object.entries(message)) {
-    if (kind === 'map') type.add(new protobuf.MapField(name, number, 'string', 'string'));
-    else type.add(new protobuf.Field(name, number, typeof kind === 'string' ? kind : typeOf(kind).name, rule));
+    if (kind === 'map') type.add(new MapField(name, number, 'string', 'string'));
+    else type.add(new Field(name, number, typeof kind === 'string' ? kind : typeOf(kind).name, rule));
   }
   return type;
 }

@@ -2,7 +2,8 @@
 
 import { rm } from 'node:fs/promises';
 import type { Duplex } from 'node:stream';
-import grpc from '@grpc/grpc-js';
+import type grpc from '@grpc/grpc-js';
+import { loadGrpc } from '../libraries.ts';
 import { decode, encode } from './schema.ts';
 import type { Decoded, Encodable } from './schema.ts';
 import { GrpcError } from './service.ts';
@@ -22,7 +23,7 @@ export async function serveGrpc(socket: string, implementations: readonly Implem
   const server = serverWith(implementations);
   await rm(socket, { force: true });
   await new Promise<void>((resolve, reject) => {
-    server.bindAsync(`unix://${socket}`, grpc.ServerCredentials.createInsecure(), (error) => error === null ? resolve() : reject(error));
+    server.bindAsync(`unix://${socket}`, loadGrpc().ServerCredentials.createInsecure(), (error) => error === null ? resolve() : reject(error));
   });
   return () => server.forceShutdown();
 }
@@ -35,13 +36,13 @@ export interface GrpcAcceptor {
 /** Serves the connections of a socket on which the caller listens. */
 export function acceptGrpc(implementations: readonly Implementation[]): GrpcAcceptor {
   const server = serverWith(implementations);
-  const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+  const injector = server.createConnectionInjector(loadGrpc().ServerCredentials.createInsecure());
   return { accept: (connection) => injector.injectConnection(connection), close: () => server.forceShutdown() };
 }
 
 function serverWith(implementations: readonly Implementation[]): grpc.Server {
   // With channelz turned off, `forceShutdown` would leave connections open.
-  const server = new grpc.Server();
+  const server = new (loadGrpc().Server)();
   for (const add of implementations) add(server);
   return server;
 }
@@ -63,4 +64,4 @@ export const serve = <S extends Service>(service: S, handlers: Handlers<S>): Imp
 };
 
 const statusOf = (error: Error): Partial<grpc.StatusObject> =>
-  ({ code: grpc.status[error instanceof GrpcError ? error.code : 'UNKNOWN'], details: error.message });
+  ({ code: loadGrpc().status[error instanceof GrpcError ? error.code : 'UNKNOWN'], details: error.message });
