@@ -6,7 +6,7 @@ export const pathLimits = {
   nodesPerRound: 8,
   /** A packet without an answer is sent again after this, so that a single loss doesn't fail the probe. */
   resendMs: 250,
-  /** Each of a probe's two packets, the small and the large one, waits this long for its answer. */
+  /** A probe waits this long for any answer, and as long again for a large one if only a small one came. */
   answerTimeoutMs: 800,
   /** Failed probes in a row after which the path is tested with TCP connections. */
   missesToConfirm: 3,

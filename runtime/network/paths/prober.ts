@@ -44,8 +44,11 @@ export function createProber(socket: Socket, ownName: string, mtu: number): Prob
     send({ ...packet, kind: 'answer', mtu }, { ip: address, port });
   });
 
-  /** Asks with a packet of this size, and later again along with the `smaller` ones. Returns the largest answer. */
-  function exchange(node: string, to: Address, bytes: number, smaller: readonly number[]): Promise<Packet | null> {
+  /**
+   * Asks with a packet of this size, and later again along with the `smaller` ones. Returns the largest answer, at once
+   * if it has `enough` bytes.
+   */
+  function exchange(node: string, to: Address, bytes: number, smaller: readonly number[], enough = bytes): Promise<Packet | null> {
     const { promise, resolve } = Promise.withResolvers<Packet | null>();
     const id = randomBytes(8).toString('hex'), tag = nodeTag(node);
     const ask = (size: number): void => send({ kind: 'question', mtu, id, tag, bytes: size }, to);
@@ -62,7 +65,7 @@ export function createProber(socket: Socket, ownName: string, mtu: number): Prob
     }
     waiting.set(id, (answer) => {
       if (answer.bytes > (largest?.bytes ?? 0)) largest = answer;
-      if (answer.bytes >= bytes) finish();
+      if (answer.bytes >= enough) finish();
     });
     ask(bytes);
     return promise;
@@ -70,10 +73,12 @@ export function createProber(socket: Socket, ownName: string, mtu: number): Prob
 
   return {
     async probe(node, to) {
-      const small = await exchange(node, to, smallPacketBytes, []);
-      if (small === null) return { passed: 'none' };
+      // A healthy path takes one packet each way.
+      const first = await exchange(node, to, mtu, [smallPacketBytes], smallPacketBytes);
+      if (first === null) return { passed: 'none' };
       // TCP keeps to the smaller MTU of the two ends.
-      const full = Math.min(mtu, small.mtu);
+      const full = Math.min(mtu, first.mtu);
+      if (first.bytes >= full) return { passed: 'all' };
       const large = await exchange(node, to, full, [...usualSizes.filter((size) => size < full), smallPacketBytes]);
       if (large === null) return { passed: 'none' };
       return large.bytes >= full ? { passed: 'all' } : { passed: 'small', bytes: large.bytes };
