@@ -1,7 +1,8 @@
 // The pressure port: reads the host's free memory, disk, inodes and process IDs without blocking the event loop.
 
+import { readFileSync } from 'node:fs';
 import type { StatsFs } from 'node:fs';
-import { readFile, stat, statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type {
@@ -163,15 +164,18 @@ function singleFlight<T>(read: (path: string) => Promise<T>): (path: string) => 
   };
 }
 
+/** These files never block, and the thread pool would take four round trips for each. */
+const readProc = (file: string): string => readFileSync(`/proc/${file}`, 'utf8');
+
 async function memory(): Promise<Level[]> {
-  const text = await readFile('/proc/meminfo', 'utf8');
+  const text = readProc('meminfo');
   const bytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]) * 1024;
   return [{ signal: 'memory.available', available: bytes('MemAvailable'), capacity: bytes('MemTotal') }];
 }
 
 async function processIds(): Promise<Level[]> {
   const files = ['loadavg', 'sys/kernel/pid_max', 'sys/kernel/threads-max'];
-  const [load = '', ...limits] = await Promise.all(files.map((file) => readFile(`/proc/${file}`, 'utf8')));
+  const [load = '', ...limits] = files.map(readProc);
   const capacity = Math.min(...limits.map(Number));
   const tasks = Number(/\/(\d+)/.exec(load)?.[1]);
   return [{ signal: 'pid.available', available: Math.max(0, capacity - tasks), capacity }];

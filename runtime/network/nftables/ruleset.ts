@@ -10,6 +10,7 @@ import { bridgePrefix, dnsServerPort, masqueradeMark, vxlanPort } from '../podne
 import type { Sender } from '../podnetwork/senders.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
 import { bridgePortObjects } from './bridge-ports.ts';
+import { canaryRule } from './canary.ts';
 import { dnsRedirectObjects } from './dns-redirect.ts';
 import { dnsStandbyObjects } from './dns-standby.ts';
 import { rangeElements } from './literals.ts';
@@ -115,7 +116,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
       ...externalClientRules(access),
       'jump dispatch',
     ], 'nat hook prerouting priority -100'),
-    chain('output', ['jump dispatch'], 'nat hook output priority -100'),
+    chain('output', [canaryRule(bridge), 'jump dispatch'], 'nat hook output priority -100'),
     chain('postrouting', [
       'oif lo return',
       `ct mark and ${masqueradeMark} != 0 masquerade fully-random`,

@@ -52,10 +52,9 @@ export function openTable(name: string, family: keyof typeof sentinels = 'ip'): 
   return {
     async load(objects) {
       const commands = difference(table, loaded ?? await listObjects(family, name), objects);
-      if (commands.length === 0) return;
       loaded = null;
       // If the table is not what it was thought to be, replace it.
-      await nft(commands).catch(() =>
+      if (commands.length > 0) await nft(commands).catch(() =>
         nft([`delete table ${table}`, `add table ${table}`, ...difference(table, [], objects)]));
       loaded = objects;
     },

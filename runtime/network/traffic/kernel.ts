@@ -8,6 +8,7 @@ import { firstAddress } from '../../../cluster/objects/ipv4.ts';
 import type { Lan } from '../../../cluster/objects/node-lans.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
+import { isCanaryDropped } from '../nftables/canary.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { bridgeRuleset, ruleset } from '../nftables/ruleset.ts';
 import { openTable } from '../nftables/table.ts';
@@ -69,6 +70,7 @@ export class Kernel {
   #bridge: Bridge | null = null;
   #lans: readonly Lan[] | null = null;
   #hasTunnel = false;
+  #forwardsWireguard = false;
   #senders: readonly Sender[] = [];
   /** The host's routes as last read, with this peer's own changes since. */
   #routes: readonly HostRoute[] = readRoutes();
@@ -161,17 +163,17 @@ export class Kernel {
   async #pass(wanted: Wanted): Promise<void> {
     const check = this.#checkDue;
     this.#checkDue = false;
-    const flushed = check && await this.#table.wasFlushed();
+    // The routes and the ARP table grow with the cluster, so a large one reads them less often.
+    const stretch = Math.max(1, Math.ceil(wanted.plan.nodes.length / podNetworkLimits.nodesPerCheck));
+    const inspect = check && ++this.#checks % stretch === 0;
+    const overdue = check && performance.now() - this.#repairedAtMs >= stretch * podNetworkLimits.fullRepairIntervalMs;
+    const flushed = check && (overdue || !await isCanaryDropped(this.#options.names.bridge)) && await this.#table.wasFlushed();
     if (flushed) {
       this.#options.log('the Service rules were flushed, probably by a firewall reload; restoring them');
       this.#swept = new Map();
     }
     if (check && await this.#bridgeTable.wasFlushed()) this.#loaded = null;
     if (check && wanted.bridged) this.#keepBridgeNetfilter();
-    // The routes and the ARP table grow with the cluster, so a large one reads them less often.
-    const stretch = Math.max(1, Math.ceil(wanted.plan.nodes.length / podNetworkLimits.nodesPerCheck));
-    const inspect = check && ++this.#checks % stretch === 0;
-    const overdue = check && performance.now() - this.#repairedAtMs >= stretch * podNetworkLimits.fullRepairIntervalMs;
     const linked = this.#linked, own = ({ plan, bridged }: Wanted): unknown => [plan.config, plan.self, bridged];
     const nodesChanged = wanted.plan.nodes !== linked?.plan.nodes || !sameContent(wanted.plan.routing, linked.plan.routing);
     const isDue = flushed || overdue || linked === null || !sameContent(own(wanted), own(linked))
@@ -223,7 +225,10 @@ export class Kernel {
     const { subnet, mtu, remotes } = topology;
     this.#lans = topology.lans;
     for (const warning of topology.warnings) warn(warning);
-    await this.#step('allow forwarding', () => allowForwarding(names, topology.detours.some(({ path }) => path.publicKey !== null)));
+    const hasWireguard = topology.detours.some(({ path }) => path.publicKey !== null);
+    if (before === undefined || hasWireguard !== this.#forwardsWireguard) {
+      if (await this.#step('allow forwarding', () => allowForwarding(names, hasWireguard))) this.#forwardsWireguard = hasWireguard;
+    }
     if (!onLoopback && wireguard) {
       const hadOverlay = wireguard.overlay() !== null;
       await this.#step('set up WireGuard', () => wireguard.sync({ plan, topology, links, routes: this.#routes }));
