@@ -37,7 +37,7 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           readinessProbe:
-            exec: {command: [redis-cli, -e, ping]}
+            tcpSocket: {port: 6379}
             periodSeconds: 2
           volumeMounts: [{name: data, mountPath: /data}]
   # Three nodes keep a copy, and a synced write is on all of them.

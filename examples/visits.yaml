@@ -37,7 +37,7 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           readinessProbe:
-            exec: {command: [redis-cli, -e, ping]}
+            tcpSocket: {port: 6379}
             periodSeconds: 2
           volumeMounts: [{name: data, mountPath: /data}]
   # The default StorageClass keeps this on the disk of the node where the pod first runs.
