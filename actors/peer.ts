@@ -123,6 +123,7 @@ export function createPeer(
   const workers: WorkerServer = createWorkerServer(core, {
     members: membership.reachable, isMember: membership.has, liveness: replication.gossip.liveness,
     isCurrent: () => phaseNow() === 'running' && !replication.progress.isLost(),
+    knowsLeader: () => replication.log.describe().leader !== null,
     leads: () => replication.log.describe().ready,
     fresh: (done) => replication.reads.read((result) => done(result === 'fresh')),
     submit: (ops, done) => replication.commands.submit(ops, null, done),

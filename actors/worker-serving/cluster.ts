@@ -15,6 +15,7 @@ export interface Cluster {
   liveness(member: PeerId): { readonly status: Liveness; readonly beat: Beat | null };
   /** Whether this peer has caught up, and still follows the log. */
   isCurrent(): boolean;
+  knowsLeader(): boolean;
   leads(): boolean;
   /** Calls back once the state holds all that was committed before the call; with false if no leader confirmed that. */
   fresh(done: (fresh: boolean) => void): void;

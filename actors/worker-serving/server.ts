@@ -74,6 +74,8 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
   /** Null until the cluster has a worker and this peer has caught up. */
   let sessions: Sessions | null = null;
   let isTicking = false;
+  /** How long this member has not been current. */
+  let behindMs = 0;
 
   function activate(): Sessions {
     if (sessions !== null) return sessions;
@@ -91,9 +93,12 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
 
   function tick(): void {
     const isCurrent = cluster.isCurrent();
-    // Its workers are better off with a member that follows the log.
-    if (!isCurrent) sessions?.releaseAll();
-    else activate().tick();
+    behindMs = isCurrent ? 0 : behindMs + workerLimits.tickMs;
+    // Its workers are better off with a member that follows the log. But a leader that is merely slow holds up all
+    // members alike, and workers that redial would slow it further.
+    if (isCurrent) activate().tick();
+    else if (cluster.knowsLeader() && behindMs <= workerLimits.slowLeaderGraceMs) sessions?.tick();
+    else sessions?.releaseAll();
     reports.tick();
     roster.tick(isCurrent);
     promotions.tick();

@@ -42,6 +42,8 @@ export const workerLimits = {
   /** Objects are sent in chunks of about this size, and this many frames ahead of the acknowledgement. */
   chunkBytes: 64 * 1024,
   windowFrames: 4,
+  /** A member that has lost the log, but still hears a leader, keeps its workers for this long. */
+  slowLeaderGraceMs: 6_000,
   /** A worker that acknowledges nothing for this long is dropped. */
   stalledMs: 30_000,
   /** What all workers get alike is sent at most this often, so that a member sends about 2,000 such updates a second. */

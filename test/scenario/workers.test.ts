@@ -81,6 +81,18 @@ for (const [what, fault] of [
   });
 }
 
+test('workers stay with their members while a new leader is slow to start', () => {
+  const scene = clusterWithWorkers({ workers: 6 }), leader = scene.leader().number;
+  const staying = [4, 5, 6, 7, 8, 9].filter((worker) => scene.memberOf(worker) !== leader), before = staying.map(scene.memberOf);
+  assert.ok(staying.length > 0);
+  scene.strike({ kind: 'crash', peers: [leader], forMs: 60_000 });
+  for (const peer of others(leader).slice(0, 2)) scene.strike({ kind: 'slow-disk', peer, conditions: { syncMsMin: 1_200, syncMsMax: 1_200 }, forMs: 15_000 });
+  for (let step = 0; step < 60; step += 1) {
+    scene.pass(250);
+    assert.equal(staying.map(scene.memberOf), before);
+  }
+});
+
 test('nothing is evicted after a minute without a quorum', () => {
   const scene = clusterWithWorkers();
   scene.run('web', 4);
