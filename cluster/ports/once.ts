@@ -25,6 +25,8 @@ export interface OncePort {
   snapshot<T extends object>(data: Uint8Array, read: () => T): T;
   /** What this name stands for among workers, such as their shared objects at one revision. */
   named<T>(name: string, work: () => T): T;
+  /** What a line of an update for workers holds. */
+  line<T>(text: string, read: (text: string) => T): T;
   /** Somebody compares states by their digests, so these have to be kept. */
   readonly compares: boolean;
 }
@@ -39,6 +41,7 @@ export const eachTime: OncePort = {
   pieces: (_, encode) => encode(),
   snapshot: (_, read) => read(),
   named: (_, work) => work(),
+  line: (text, read) => read(text),
   compares: true,
 };
 

@@ -10,12 +10,13 @@ import type { Piece, UpdateFrame, UpdateHead } from '../protocol/workers.ts';
 export type Line = readonly [ObjectKey, KubeObject | null | 'kept'];
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
+const parseLine = (text: string): Line => JSON.parse(text) as Line;
 
 /** Each chunk holds whole lines, and is encoded when it is asked for. */
-export function* chunksOf(lines: Iterable<Line>): Generator<Uint8Array, void, void> {
+export function* chunksOf(lines: Iterable<Line>, textOf: (line: Line) => string = JSON.stringify): Generator<Uint8Array, void, void> {
   let text = '';
   for (const line of lines) {
-    text += `${JSON.stringify(line)}\n`;
+    text += `${textOf(line)}\n`;
     if (text.length < workerLimits.chunkBytes) continue;
     yield encoder.encode(text);
     text = '';
@@ -26,7 +27,7 @@ export function* chunksOf(lines: Iterable<Line>): Generator<Uint8Array, void, vo
 export function* linesIn(pieces: readonly Piece[], section: Piece['section'], once: OncePort): Generator<Line, void, void> {
   for (const { section: own, data } of pieces) {
     if (own !== section) continue;
-    yield* once.frame(data, () => decoder.decode(data).split('\n').filter((text) => text !== '').map((text) => JSON.parse(text) as Line));
+    yield* once.frame(data, () => decoder.decode(data).split('\n').filter((text) => text !== '').map((text) => once.line(text, parseLine)));
   }
 }
 

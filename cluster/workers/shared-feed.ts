@@ -13,7 +13,7 @@ import { get, list } from '../state/query.ts';
 import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
 import { chunksOf } from './lines.ts';
-import { sharedLines, sharedViewOf } from './shared-set.ts';
+import { sharedLines, sharedLineText, sharedViewOf } from './shared-set.ts';
 
 export interface SharedFeed {
   /** `state` has applied these changes, and no others since the last call. */
@@ -76,7 +76,7 @@ export function createSharedFeed(initial: State): SharedFeed {
     const known = stretches.get(first);
     if (known !== undefined) return known;
     const keys = new Set(log.slice(first).map(({ key }) => key)), [state, slim] = [contents, view];
-    const stretch = replayable(chunksOf(keys.values().map((key) => [key, slim(key, get(state, key))])));
+    const stretch = replayable(chunksOf(keys.values().map((key) => [key, slim(key, get(state, key))]), sharedLineText));
     stretches.set(first, stretch);
     return stretch;
   }

@@ -21,7 +21,7 @@ type Slim = (object: never) => KubeObject;
 
 const slimForms = new Map<ResourceName, Slim>([
   [resources.namespaces, metadataOnly],
-  [resources.nodes, slimNode],
+  [resources.nodes, memoize(slimNode)],
   [resources.services, withSlimMetadata],
   [resources.endpointSlices, slimSlice],
   [networkPolicies, withSlimMetadata],
@@ -41,6 +41,14 @@ export function sharedViewOf(state: State): (key: ObjectKey, object: KubeObject 
     if (object === null || slim === undefined || (resource === resources.pods && !isPeer(object as Pod))) return null;
     return slim(object as never);
   };
+}
+
+/** Workers that join at different times ask for different stretches of changes, which hold mostly the same Nodes. */
+const nodeText = memoize((node: KubeObject): string => JSON.stringify(node));
+
+export function sharedLineText(line: Line): string {
+  const [key, object] = line;
+  return typeof object === 'object' && object?.kind === 'Node' ? `[${JSON.stringify(key)},${nodeText(object)}]` : JSON.stringify(line);
 }
 
 /** `state` must not move on while the lines are read. */

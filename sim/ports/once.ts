@@ -14,7 +14,7 @@ import type { Entry } from '../../cluster/protocol/log.ts';
 import type { OncePort } from '../../cluster/ports.ts';
 import { joined } from '../../cluster/state/snapshot.ts';
 
-const sharedFrom = 100, ownOneIn = 16, namedMax = 4_096;
+const sharedFrom = 100, ownOneIn = 16, namedMax = 4_096, linesMax = 65_536;
 
 /** So many peers that no message is read from its bytes, and not each of them is watched for everything. */
 export const isLarge = (peers: number): boolean => peers >= sharedFrom;
@@ -55,7 +55,7 @@ export function createOnce(peers: number): OncePort {
   /** By the state, and back: what each of them holds. */
   const snapshots = new WeakMap<object, readonly Uint8Array[]>(), held = new WeakMap<Uint8Array, object>();
   const texts = new WeakMap<object, string>();
-  const byName = new Map<string, unknown>();
+  const byName = new Map<string, unknown>(), lines = new Map<string, unknown>();
   let commands = 0, messages = 0;
   return {
     compares: true,
@@ -66,6 +66,13 @@ export function createOnce(peers: number): OncePort {
       const result = byName.get(name) as T, [oldest] = byName.keys();
       if (byName.size > namedMax && oldest !== undefined) byName.delete(oldest);
       return result;
+    },
+    line<T>(text: string, read: (text: string) => T): T {
+      if (!isLarge(peers)) return read(text);
+      if (lines.size >= linesMax) lines.clear();
+      let line = lines.get(text);
+      if (line === undefined) lines.set(text, line = read(text));
+      return line as T;
     },
     frame<T>(frame: Frame, read: () => T): T {
       return (frame[decoded] ??= read()) as T;

@@ -9,7 +9,7 @@ import { single } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/path-report.ts';
-import type { PathReport } from '../../../cluster/objects/path-report.ts';
+import type { BrokenPath, PathReport } from '../../../cluster/objects/path-report.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
@@ -22,6 +22,7 @@ import { createRerouter } from './rerouter.ts';
 import { standingOf } from './standing.ts';
 import type { Standing } from './standing.ts';
 import { probersIn } from './targets.ts';
+import type { Prober } from './targets.ts';
 import { createPathTracker } from './tracker.ts';
 import { nodesToSkip } from './verdict.ts';
 
@@ -40,6 +41,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   if (host === undefined || port === undefined) return withoutProbes;
   const tracker = createPathTracker(services, host, port, review), rerouter = createRerouter(services, host, port);
   const ownNode = (): Node | null => get<Node>(services.state(), objectKey(resources.nodes, '', name));
+  const isLiveOther = ({ node, peer }: Prober): boolean => node !== name && services.liveness(peer).status !== 'dead';
   let standing: Standing | null = null, skipped: readonly string[] = [];
   /** Counts of rounds: in all, and in a row for the others. */
   const rounds = { all: 0, closed: 0, unheard: 0, isolated: 0 };
@@ -67,16 +69,15 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   function review(): void {
     const node = ownNode(), stored = node && reportOf(node), broken = tracker.broken();
     const unheard = rounds.unheard >= pathLimits.unheardRounds, isQuiet = !unheard && tracker.paths.values().every(({ fault }) => fault === null);
-    const others = isQuiet ? [] : probersIn(services.state()).all
-      .filter((other) => other.node !== name && services.liveness(other.peer).status !== 'dead');
-    const found = isQuiet ? healthy : standingOf(name, { broken, unheard, others, stored });
+    const found = isQuiet ? healthy : standingOf(name, { broken, unheard, others: witnesses(broken, unheard), stored });
     const wasAvailable = (standing?.state ?? 'available') === 'available';
     standing = rounds.closed > 0 ? null
       : rounds.isolated < pathLimits.isolatedRounds ? { ...found, state: 'available' } : found;
     const isAvailable = (standing?.state ?? 'available') === 'available';
     if (isAvailable !== wasAvailable) services.trace('paths', isAvailable ? 'reached' : 'isolated', {});
 
-    const toSkip = nodesToSkip(tracker.paths, others.length);
+    // Counting further could not change whether most paths fail.
+    const toSkip = isQuiet ? [] : nodesToSkip(tracker.paths, probersIn(services.state()).all.values().filter(isLiveOther).take(2 * tracker.paths.size).toArray().length);
     if (!sameContent(toSkip, skipped)) {
       skipped = toSkip;
       changed();
@@ -84,6 +85,12 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     if (node === null) return;
     const reported = awaitsEvidence(stored) ? node : withPathConditions(node, standing, services.wallMs());
     write(node, withPlace(reported, services, rerouter.detours(), rounds.all));
+  }
+
+  /** Only a node that may be isolated needs all reports. Others need those about the nodes that they can't reach. */
+  function witnesses(broken: readonly BrokenPath[], unheard: boolean): readonly Prober[] {
+    const { all, reporters } = probersIn(services.state());
+    return (unheard ? all : [...new Set(broken.flatMap(({ node }) => reporters.get(node) ?? []))]).filter(isLiveOther);
   }
 
   /** A peer that has just started, or is reopening its sockets, knows less than its Node already says. */

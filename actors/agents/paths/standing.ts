@@ -12,7 +12,7 @@ export interface Evidence {
   readonly broken: readonly BrokenPath[];
   /** No probe has arrived for a while. */
   readonly unheard: boolean;
-  /** The other live nodes that probe. */
+  /** The other live nodes that probe. Unless `unheard` is set, those that report one of the `broken` nodes are enough. */
   readonly others: readonly Pick<Prober, 'node' | 'report'>[];
   /** What this node has reported so far. */
   readonly stored: PathReport | null;
