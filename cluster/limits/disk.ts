@@ -9,6 +9,8 @@ export const diskLimits = {
   diskRecordBytesMax: 8 * 1024 * 1024,
   /** Bytes that wait for the disk; a disk that is this far behind has failed. */
   diskBacklogBytesMax: 256 * 1024 * 1024,
+  /** A snapshot is synced in steps of this size. The log's syncs wait behind each, and would wait seconds for the whole. */
+  snapshotSyncBytes: 8 * 1024 * 1024,
   /** Emptied segments kept to be written again, which spares filling new ones with zeros. */
   segmentsSpareMax: 2,
   /** Files of a segment's size that are set aside for a full disk: the log between two snapshots, and both snapshots. */

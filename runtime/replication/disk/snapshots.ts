@@ -12,6 +12,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { index, peerId, term } from '../../../cluster/ids.ts';
+import { diskLimits } from '../../../cluster/limits/disk.ts';
 import type { LogMember, SnapshotMeta } from '../../../cluster/protocol/log.ts';
 import { withRoomAsync } from '../../host/room.ts';
 import { closeFile, openFile, readAll, syncDirectory, syncFile, writeAll } from './files.ts';
@@ -46,11 +47,14 @@ export async function writeSnapshot(
   try {
     const metaBytes = seal.seal(Buffer.from(JSON.stringify(meta)), piecePlace(meta.index, 0, false));
     await write(metaBytes, headerBytes);
-    let check = 0, length = 0;
+    let check = 0, length = 0, synced = 0;
     for (const piece of sealedPieces(meta.index, chunks, seal)) {
       check = crc32(piece, check);
       await write(piece, headerBytes + metaBytes.length + length);
       length += piece.length;
+      if (length - synced < diskLimits.snapshotSyncBytes) continue;
+      await syncFile(fd);
+      synced = length;
     }
     await write(encodeHeader(metaBytes, length, check), 0);
     await syncFile(fd);
