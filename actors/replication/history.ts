@@ -2,6 +2,7 @@
 
 import type { Revision } from '../../cluster/ids.ts';
 import { memoryLimits } from '../../cluster/limits/memory.ts';
+import { agePagedLists } from '../../cluster/state/paged-lists.ts';
 import { forgetChanges } from '../../cluster/state/watch.ts';
 import type { Core } from '../core/core.ts';
 
@@ -16,6 +17,7 @@ export function expireHistory(core: Pick<Core, 'arm' | 'state'>, quiet: () => vo
     if (revisions.length * memoryLimits.reviewMs >= memoryLimits.changesKeptMs) {
       forgetChanges(core.state, revisions.shift() as Revision, memoryLimits.changesKeptMin);
     }
+    agePagedLists(core.state, memoryLimits.reviewMs);
     revisions.push(revision);
     core.arm('history/review', memoryLimits.reviewMs, review);
   }

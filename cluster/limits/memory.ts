@@ -7,6 +7,12 @@ export const memoryLimits = {
   changesKeptMs: 75_000,
   /** This many of the newest are kept however old they are, so that a quiet cluster never expires a watch. */
   changesKeptMin: 2_000,
+  /** A list of this many objects is kept once a client asks for a second page. Smaller ones are cheap to rebuild. */
+  pagedListObjectsMin: 5_000,
+  /** As long as a continue token lasts in Kubernetes. */
+  pagedListKeptMs: 300_000,
+  /** Each holds on to the objects that have been replaced since. */
+  pagedListsMax: 8,
   /** With fewer entries between two reviews, the log counts as quiet. */
   quietEntriesMax: 300,
   /** A quiet log is compacted once it holds this many entries or bytes. */

@@ -34,6 +34,8 @@ export interface Listing {
   readonly nowWallMs: number;
   /** The state holds these very objects, so that their JSON is worth keeping. */
   readonly lasts: boolean;
+  /** Gets the list as it was at the revision that is shown, from `after` on. */
+  readonly rebuilt?: (objects: readonly KubeObject[]) => void;
 }
 
 /** Where an object stands in the order of its list. */
@@ -88,8 +90,9 @@ function inRowOrder(objects: Page['objects'], { resource: { rowOrder }, form }: 
 /** `objects`: null for one that is looked at and not shown. */
 interface Page { readonly meta: ListMeta; readonly objects: Iterable<KubeObject | null> }
 
-function* pageOf({ objects: now, then, after, filter, size, meta }: Listing): Generator<string, Page, void> {
+function* pageOf({ objects: now, then, after, filter, size, meta, rebuilt }: Listing): Generator<string, Page, void> {
   const objects = then.size === 0 ? now : yield* asThen(now, then, after);
+  rebuilt?.(objects);
   const isBefore = (one: KubeObject): number => compareText(placeOf(one), after) <= 0 ? -1 : 1;
   const from = after === '' ? 0 : lowerBound(objects, isBefore);
   if (filter === null) {

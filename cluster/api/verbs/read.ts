@@ -6,6 +6,7 @@
 import { objectKey, revision as asRevision } from '../../ids.ts';
 import type { Revision } from '../../ids.ts';
 import { limits } from '../../limits.ts';
+import { findPagedList, keepPagedList } from '../../state/paged-lists.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { changesSince } from '../../state/watch.ts';
@@ -103,14 +104,18 @@ export function listObjects(writing: Writing): ApiResponse | Problem {
   if (isProblem(limit)) return limit;
   const page = pageOf(query, state, limit ?? 0);
   if (isProblem(page)) return page;
-  const then = page.at === null ? nothing : differenceSince(writing, page.at, page);
+  const prefix = prefixOf(route), kept = page.at === null ? undefined : findPagedList(state, prefix, page.at, page.after);
+  const then = page.at === null || kept !== undefined ? nothing : differenceSince(writing, page.at, page);
   if (isProblem(then)) return then;
   const at = page.at ?? state.revision, plain = filter === everything;
   return listResponse({
-    objects: withNodeLeases(writing, list(state, route.resourceName, route.namespace)),
+    objects: kept ?? withNodeLeases(writing, list(state, route.resourceName, route.namespace)),
     then, after: page.after, form,
     filter: plain ? null : filter, resource: route.resource, nowWallMs: context.nowWallMs,
-    lasts: then.size === 0,
+    lasts: then.size === 0 && kept === undefined,
+    rebuilt(objects) {
+      if (page.continued && page.at !== null && kept === undefined) keepPagedList(state, { prefix, revision: at, after: page.after, objects });
+    },
     size: limit === null || limit === 0 ? Infinity : Math.min(limit, limits.listLimitMax),
     meta: (last, left) => ({
       resourceVersion: String(at),
