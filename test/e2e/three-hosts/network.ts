@@ -260,6 +260,13 @@ export function networkFaultTests(test) {
     }
   });
 
+  test('a datagram shows whose rules are loaded', async (cluster) => {
+    const first = cluster.peer(1), [bridge] = (await first.ok(['ip', 'link'])).match(/shoalb\w+/);
+    const script = `const { isCanaryDropped } = await import('${import.meta.resolve('../../../runtime/network/nftables/canary.ts')}');
+      console.log(await isCanaryDropped('${bridge}'), await isCanaryDropped('shoalb00000000'));`;
+    assert.is((await first.ok([process.execPath, '--input-type=module', '-e', script])).trim(), 'true false');
+  });
+
   test('rules, links and routes come back after someone removes them', async (cluster) => {
     const first = cluster.peer(1);
     await first.ok(['nft', 'flush', 'ruleset']);
