@@ -76,8 +76,8 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     const isAvailable = (standing?.state ?? 'available') === 'available';
     if (isAvailable !== wasAvailable) services.trace('paths', isAvailable ? 'reached' : 'isolated', {});
 
-    // Counting further could not change whether most paths fail.
-    const toSkip = isQuiet ? [] : nodesToSkip(tracker.paths, probersIn(services.state()).all.values().filter(isLiveOther).take(2 * tracker.paths.size).toArray().length);
+    // Counting further than twice the failing paths could not change whether most paths fail.
+    const toSkip = isQuiet ? [] : nodesToSkip(tracker.paths, countLiveOthers(2 * tracker.paths.size));
     if (!sameContent(toSkip, skipped)) {
       skipped = toSkip;
       changed();
@@ -91,6 +91,10 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   function witnesses(broken: readonly BrokenPath[], unheard: boolean): readonly Prober[] {
     const { all, reporters } = probersIn(services.state());
     return (unheard ? all : [...new Set(broken.flatMap(({ node }) => reporters.get(node) ?? []))]).filter(isLiveOther);
+  }
+
+  function countLiveOthers(atMost: number): number {
+    return probersIn(services.state()).all.values().filter(isLiveOther).take(atMost).toArray().length;
   }
 
   /** A peer that has just started, or is reopening its sockets, knows less than its Node already says. */
