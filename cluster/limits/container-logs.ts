@@ -12,6 +12,8 @@ export const containerLogLimits = {
   drainMs: 2_000,
   /** Time that a client gets to receive the reason before its broken stream is reset. */
   breakOffMs: 250,
+  /** Time that the program which swaps two log files may hold up the peer. */
+  exchangeMs: 500,
   /** Age at which a log or link without a container is removed. It outlasts any call that creates one. */
   strayAgeMs: 5 * 60_000,
 } as const;

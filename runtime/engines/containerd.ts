@@ -46,7 +46,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
   const { owner, dir } = options;
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const cri = connectCri(options.socket);
-  const logs = new LogFiles(cri);
+  const logs = new LogFiles(cri, dir);
   const sandboxes = new Sandboxes(cri, options);
   const containers = new Containers(cri, owner, sandboxes, logs, options.podLogs);
   const parts = { cri, logs, sandboxes, containers, execs: new ExecProcesses() };

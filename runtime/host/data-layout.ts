@@ -56,7 +56,7 @@ const attachmentEntry = folder(`pvc-${uid}.[\\w-]+`, files('disk'), folder('moun
 
 const runtimeLayout: Layout = [
   files('tiny', 'shim.sh', 'peer', 'docker-socket', 'pulled-images.json', 'registry-pulls.json', 'pod-addresses', 'volume-tasks.lock'),
-  files('kubelet-dirs.json', 'devices.json'),
+  files('kubelet-dirs.json', 'devices.json', 'exchange'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('logs', trees('[\\w-]+_\\d+')),

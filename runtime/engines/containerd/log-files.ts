@@ -29,12 +29,14 @@ interface ActiveLog {
 
 export class LogFiles {
   readonly #cri: CriClient;
+  readonly #runtimeDir: string | undefined;
   /** The logs that may still grow, by container. */
   readonly #active = new Map<string, ActiveLog>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(cri: CriClient) {
+  constructor(cri: CriClient, runtimeDir?: string) {
     this.#cri = cri;
+    this.#runtimeDir = runtimeDir;
     this.#timer = setInterval(() => {
       for (const [id, log] of this.#active) if (!log.reopening && !log.ending) void this.#rotateIfFull(id, log);
     }, containerdLimits.logCheckMs).unref();
@@ -122,7 +124,7 @@ export class LogFiles {
       const file = statSync(log.path, { throwIfNoEntry: false });
       if (!log.rotating && file !== undefined) {
         if (file.size < limits.containerLogBytesMax) return;
-        rotateLog(log.path);
+        rotateLog(log.path, this.#runtimeDir);
       }
       log.rotating = true;
       log.reopening = true;

@@ -70,7 +70,7 @@ export function createCollector(dir: string, tty: boolean, log: string = join(di
     const parts = records.flatMap(({ bytes, whole }) =>
       [Buffer.from(`${prefix}${whole ? 'F' : 'P'} `), bytes, newline]);
     const size = existsSync(log) ? statSync(log).size : 0;
-    if (size > limits.containerLogBytesMax) rotateLog(log);
+    if (size > limits.containerLogBytesMax) rotateLog(log, dir);
     if (size === 0) mkdirSync(dirname(log), { recursive: true });
     appendFileSync(log, Buffer.concat(parts), { mode: 0o640 });
   }

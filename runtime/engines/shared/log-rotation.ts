@@ -1,13 +1,32 @@
 // Rotates a container's log file.
 
-import { closeSync, openSync, renameSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { closeSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
+import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
+import { installExchange } from '../images/install.ts';
 
 /**
- * Leaves an empty file in the log's place at once. A collector looks for it as soon as it sees the rename. If there is
- * none, Fluent Bit looks again only a minute later, and loses what has been rotated away by then. Node can't exchange
- * two files atomically, so on a busy host the collector may still come first.
+ * Moves the log to `PATH.1` and puts an empty file in its place, in one step. A collector looks for the new file as soon
+ * as it sees the rename. If there is none, Fluent Bit looks again only a minute later, and loses what has been rotated
+ * away by then.
+ *
+ * The program that does this is kept in `programDir`. Without one where it can run, or on a file system that can't
+ * swap files, the rotation takes two steps.
  */
-export function rotateLog(path: string): void {
-  renameSync(path, `${path}.1`);
-  closeSync(openSync(path, 'a', 0o640));
+export function rotateLog(path: string, programDir?: string): void {
+  const older = `${path}.1`, { ino } = statSync(path, { bigint: true });
+  try {
+    const program = programDir === undefined ? null : installExchange(programDir);
+    rmSync(older, { force: true });
+    createEmpty(older);
+    if (program !== null) spawnSync(program, [path, older], { stdio: 'ignore', timeout: containerLogLimits.exchangeMs });
+  } catch {
+    // A full disk gets here, and must not keep the log from being rotated.
+  }
+  // The exit status can't tell: the program may have been killed after the swap.
+  if (statSync(path, { bigint: true }).ino !== ino) return;
+  renameSync(path, older);
+  createEmpty(path);
 }
+
+const createEmpty = (path: string): void => closeSync(openSync(path, 'a', 0o640));
