@@ -116,7 +116,10 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   const consensus = createConsensus(core, recovery.log, {
     send,
     committed(entries, applied) {
-      for (const each of applied) commands.applied(each);
+      for (const each of applied) {
+        commands.applied(each);
+        timeline.changed(each.changes);
+      }
       if (applied.some(({ changes }) => changes.length > 0)) hooks.applied(applied);
       reads.applied(index(core.state.revision));
       spread.committed(entries);
@@ -125,7 +128,9 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     installed(before, members) {
       hooks.membership().replaced(members, index(core.state.revision));
       commands.installed((id) => wasApplied(contentsOf(core.state).windows, id));
-      hooks.replaced(difference(before, core.state));
+      const changes = difference(before, core.state);
+      timeline.changed(changes);
+      hooks.replaced(changes);
       reads.applied(index(core.state.revision));
       spread.committed([]);
     },

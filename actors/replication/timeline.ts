@@ -1,10 +1,16 @@
 // The elections, failures and recoveries that this peer has seen since it started. They are kept in memory rather
 // than in the log, so that they are also recorded without a quorum.
 
+import { splitKey } from '../../cluster/ids.ts';
 import type { PeerId, Term } from '../../cluster/ids.ts';
 import { dashboardLimits } from '../../cluster/limits/dashboard.ts';
 import { epochOf } from '../../cluster/log/recover.ts';
 import { quorum } from '../../cluster/log/voters.ts';
+import type { Change } from '../../cluster/objects/commands.ts';
+import { conditionOf, isReadyNode } from '../../cluster/objects/conditions.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { Node } from '../../cluster/objects/types.ts';
+import { isWorkerNode } from '../../cluster/objects/workers.ts';
 import type { TimelineEntry } from '../../cluster/protocol/dashboard.ts';
 import type { Liveness } from '../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
@@ -14,7 +20,9 @@ export interface Timeline {
   leader(peer: PeerId | null, term: Term): void;
   liveness(peer: PeerId, status: Liveness): void;
   members(members: readonly LogMember[]): void;
-  /** Membership changes before this call are replayed history, and are not recorded. */
+  /** Nodes tell what gossip doesn't: what happens to workers, and when a live peer can't serve pods. */
+  changed(changes: readonly Change[]): void;
+  /** Changes of members and Nodes before this call are replayed history, and are not recorded. */
   caughtUp(): void;
   /** Oldest first. */
   entries(): readonly TimelineEntry[];
@@ -23,6 +31,7 @@ export interface Timeline {
 export function createTimeline(core: Core): Timeline {
   const entries: TimelineEntry[] = [];
   const failing = new Map<PeerId, { readonly status: Liveness; readonly sinceMs: number }>();
+  const notReadySinceMs = new Map<string, number>();
   let members: readonly LogMember[] = [];
   let isCaughtUp = false;
   let lastLeader: { readonly name: string; readonly term: Term } | null = null;
@@ -56,6 +65,24 @@ export function createTimeline(core: Core): Timeline {
     for (const { name } of previous.values()) record('left', name);
   }
 
+  function recordNode(type: Change['type'], node: Node, previous: Node | null): void {
+    const { name } = node.metadata;
+    if (type !== 'MODIFIED') {
+      notReadySinceMs.delete(name);
+      if (isWorkerNode(node)) record(type === 'ADDED' ? 'joined' : 'left', name);
+    } else if (isReadyNode(node)) {
+      const sinceMs = notReadySinceMs.get(name);
+      if (notReadySinceMs.delete(name)) record('ready', name, since(sinceMs ?? null));
+    } else if (previous !== null && isReadyNode(previous) && !isFailing(name)) {
+      notReadySinceMs.set(name, core.now());
+      const { message = '' } = conditionOf(node.status?.conditions, 'Ready') ?? {};
+      record('not-ready', name, { cause: message.slice(0, dashboardLimits.causeCharsMax) });
+    }
+  }
+
+  /** The outage of such a member is on the timeline already. */
+  const isFailing = (name: string): boolean => failing.keys().some((peer) => nameOf(peer) === name);
+
   record('started', core.config.name);
   return {
     leader(peer, term) {
@@ -85,6 +112,12 @@ export function createTimeline(core: Core): Timeline {
       members = next;
       for (const peer of failing.keys()) if (nameOf(peer) === undefined) failing.delete(peer);
       reviewQuorum();
+    },
+    changed(changes) {
+      if (!isCaughtUp) return;
+      for (const { type, key, object, previous } of changes) {
+        if (splitKey(key).resource === resources.nodes) recordNode(type, object as Node, previous as Node | null);
+      }
     },
     caughtUp() { isCaughtUp = true; },
     entries: () => entries,

@@ -61,12 +61,14 @@ export interface UsageView { readonly nodes: readonly NodeUse[]; readonly pods: 
 export interface TimelineEntry {
   readonly atMs: number;
   readonly kind: 'started' | 'elected' | 'leader-lost' | 'quorum-lost' | 'quorum-restored' | 'recovered'
-    | 'suspect' | 'dead' | 'alive' | 'joined' | 'left' | 'promoted' | 'demoted';
+    | 'suspect' | 'dead' | 'alive' | 'joined' | 'left' | 'promoted' | 'demoted' | 'not-ready' | 'ready';
   /** Empty if the entry is about the whole cluster. */
   readonly node: string;
   readonly term?: number;
   /** The length of the outage that this entry ends. */
   readonly afterMs?: number;
+  /** Why the node is not ready. */
+  readonly cause?: string;
 }
 
 export interface Workloads {

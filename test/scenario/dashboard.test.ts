@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { risksOf } from '../../runtime/dashboard/client/data/risks.ts';
+import { spansOf } from '../../runtime/dashboard/client/data/spans.ts';
 import { database } from './replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from './world.ts';
 
@@ -148,6 +149,36 @@ test('a worker is shown with its member, its use and its agents', () => {
   assert.match(worker().servedBy, /^peer-[123]$/);
   assert.is(ask('node-actors?name=peer-4', { of }).json.node, 'peer-4');
   of.until('its use', () => ask('usage?name=peer-4', { of }).json.nodes.length === 1, 20_000);
+});
+
+test('the timeline shows a worker\'s outage and a node that half-fails, and a member\'s outage only once', () => {
+  const of = createScene({ ...calmPlan(1, 4), workers: 1 });
+  const cluster = () => ask('overview', { of }).json.cluster;
+  const becomes = (name, status) =>
+    of.until(`${name} is ${status}`, () => cluster().nodes.find((node) => node.name === name)?.status === status, 120_000);
+  const entriesOf = (name) => cluster().timeline.filter(({ node, kind }) => node === name && !/promoted|elected|leader/.test(kind));
+  of.form();
+  becomes('peer-4', 'Ready');
+  accepted(of.call(1, 'POST', deploymentsPath, deployment('web', 4)), 201);
+  accepted(of.call(1, 'POST', '/api/v1/namespaces/default/services',
+    { metadata: { name: 'web' }, spec: { selector: { app: 'web' }, ports: [{ port: 8080 }] } }), 201);
+  of.until('pods run', () => of.pods().filter(isReady).length === 4, 60_000);
+  const lift = of.world.paths.block({ node: 'peer-4' });
+  becomes('peer-4', 'NotReady');
+  lift();
+  becomes('peer-4', 'Ready');
+  of.world.crash(4, true);
+  of.world.crash(3, true);
+  of.pass(90_000);
+  of.world.start(3);
+  becomes('peer-3', 'Ready');
+
+  const worker = entriesOf('peer-4');
+  assert.equal(worker.map(({ kind }) => kind), ['joined', 'not-ready', 'ready', 'not-ready']);
+  assert.match(worker[1].cause, 'the pod network is broken');
+  assert.ok(Math.abs(worker[2].afterMs - (worker[2].atMs - worker[1].atMs)) < 100);
+  assert.equal(spansOf(worker, Infinity).map(({ kind, toMs }) => [kind, toMs]), [['not-ready', worker[2].atMs], ['not-ready', Infinity]]);
+  assert.equal(entriesOf('peer-3').map(({ kind }) => kind), ['joined', 'suspect', 'dead', 'alive']);
 });
 
 test('the actors of a deleted pod are forgotten', () => {

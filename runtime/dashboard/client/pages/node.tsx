@@ -24,7 +24,7 @@ export function NodePage({ view, route }: PageProps): VNode {
     Role: capitalize(node.role ?? 'no peer'),
     ...node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' },
     Address: node.address,
-    Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)} GiB`,
+    Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)}\u00a0GiB`,
     Version: node.version,
   };
   const problems = view.cluster?.problems.filter((problem) => problem.startsWith(`${name} `)) ?? [];

@@ -12,7 +12,9 @@ import { Empty, Forbidden } from '../parts/notices.tsx';
 import { NodeLink } from '../parts/pods.tsx';
 
 const periods = [['', 'Everything'], ['5', 'Last 5 minutes'], ['60', 'Last hour'], ['1440', 'Last day']];
-const labels = { 'elected': 'Leader', 'suspect': 'Suspect', 'dead': 'Unreachable', 'quorum-lost': 'No quorum' };
+const labels = {
+  'elected': 'Leader', 'suspect': 'Suspect', 'not-ready': 'Not ready', 'dead': 'Unreachable', 'quorum-lost': 'No quorum',
+};
 
 export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProps): VNode {
   if (cluster === null) return <Forbidden>To see the timeline, you need a role that can list nodes.</Forbidden>;

@@ -20,7 +20,7 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
   );
 }
 
-function describe({ kind, node, term, afterMs }: TimelineEntry): [Tone, string] {
+function describe({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, string] {
   const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
     case 'started': return ['idle', `${node} started`];
@@ -32,6 +32,8 @@ function describe({ kind, node, term, afterMs }: TimelineEntry): [Tone, string] 
     case 'suspect': return ['warn', `${node} stopped answering`];
     case 'dead': return ['bad', `${node} is unreachable`];
     case 'alive': return ['good', `${node} is back${after}`];
+    case 'not-ready': return ['warn', `${node} is not ready${cause ? `: ${cause}` : ''}`];
+    case 'ready': return ['good', `${node} is ready again${after}`];
     case 'joined': return ['good', `${node} joined`];
     case 'left': return ['idle', `${node} left`];
     case 'promoted': return ['idle', `${node} became a voter`];
