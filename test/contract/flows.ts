@@ -181,6 +181,24 @@ function attached(run: Run): void {
     assert.is(flow.text(), 'late\nlater\n');
   });
 
+  run('attach to a container that has exited ends at once', async (bench) => {
+    const { id } = await begin(bench);
+    await bench.call({ call: 'stop-container', id, graceMs: 5_000 });
+    for (const stdin of [true, false]) {
+      const flow = openFlow(bench, { kind: 'attach', container: id, stdin, stdout: true, stderr: true, tty: false });
+      assert.match((await flow.ended()).type, /^(failed|closed)$/);
+      assert.is(flow.text(), '');
+    }
+  });
+
+  run('attach to a container that is gone fails as missing', async (bench) => {
+    const { id } = await begin(bench);
+    await bench.call({ call: 'stop-container', id, graceMs: 5_000 });
+    await bench.call({ call: 'remove-container', id });
+    const end = await openFlow(bench, { kind: 'attach', container: id, stdin: false, stdout: true, stderr: true, tty: false }).ended();
+    assert.equal([end.type, end.missing], ['failed', true]);
+  });
+
   run('attach that is closed leaves the container alone', async (bench) => {
     const { id } = await begin(bench);
     const flow = openFlow(bench, {

@@ -162,11 +162,12 @@ async function end(docker: Dockerode, pid: Promise<number>, container: string, g
 // ── attach ───────────────────────────────────────────────────────────────────────────────────────────────
 
 async function attach(docker: Dockerode, opening: Opening, target: AttachTarget): Promise<OpenFlow> {
-  const container = docker.getContainer(target.container), info = await container.inspect();
+  const container = docker.getContainer(target.container);
   const stream = await container.attach({
     stream: true, hijack: true, logs: false, stdin: target.stdin, stdout: target.stdout,
     stderr: target.stderr || target.tty,
   }) as Duplex;
+  const info = await inspectAttached(container, stream);
   const outlet = outletOf(opening, stream), closed: FlowEnd = { type: 'closed' };
   const takes = target.stdin && info.Config.OpenStdin;
   const resize = createSizer((columns, rows) => container.resize({ w: columns, h: rows }));
@@ -188,6 +189,22 @@ async function attach(docker: Dockerode, opening: Opening, target: AttachTarget)
       stream.destroy();
     },
   };
+}
+
+/**
+ * Docker attaches to a container that has exited, too, and then waits for it to start again. Only a look after attaching
+ * rules that out. On an error, `kubectl run -i` prints the log instead.
+ */
+async function inspectAttached(container: Dockerode.Container, stream: Duplex): Promise<Dockerode.ContainerInspectInfo> {
+  stream.on('error', () => undefined);
+  try {
+    const info = await container.inspect();
+    if (info.State.Running && !stream.readableEnded && !stream.destroyed) return info;
+    throw Object.assign(new Error(`container ${container.id} is not running`), { statusCode: 404 });
+  } catch (error) {
+    stream.destroy();
+    throw error;
+  }
 }
 
 // ── port-forward ─────────────────────────────────────────────────────────────────────────────────────────

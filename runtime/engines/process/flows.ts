@@ -60,7 +60,7 @@ export function createProcessFlows(options: ProcessFlowsOptions): ProcessFlows {
     const failed = (error: unknown): void => {
       over();
       const why = error instanceof Error ? error.message : String(error);
-      deliver({ type: 'flow-end', flow, end: failedFlow(why) });
+      deliver({ type: 'flow-end', flow, end: failedFlow(why, container !== null && options.container(container) === null) });
     };
     try {
       begin(flow, target, credit, started, over, failed);
