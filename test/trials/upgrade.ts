@@ -53,6 +53,7 @@ async function main(): Promise<void> {
     await compareLists(cluster);
     const restarted = restarts(before, await podsOf(second));
     for (const line of restarted) console.log(`${name}: ${line}`);
+    assert(restarted.length === 0 || name.startsWith('rollout'), `pods were restarted in the step "${name}"`);
     rows.push([name, count(acks.length - from), count(longestPauseMs(acks, from)), count(restarted.length)]);
   }
 
