@@ -1,4 +1,4 @@
-// The official tests that are not run, by key, with the reason.
+// The official tests that are not run or not counted, by key, with the reason.
 
 const tokenSecret = 'waits for a token Secret, which Kubernetes has not created since 1.24';
 const outsideImage = 'pulls a nonexistent image from an outside registry';
@@ -14,3 +14,6 @@ export const exceptions: ReadonlyMap<string, string> = new Map([
   ['DNS should provide DNS for ExternalName services', 'resolves outside names'],
   ['DNS should support configurable pod DNS nameservers', 'names an outside DNS server'],
 ]);
+
+/** This test is run, but never counts as a pass: it races with the node's own status writes. */
+export const racyTest = 'Pods should run through the lifecycle of Pods and PodStatus';

@@ -64,6 +64,23 @@ test('[sig-architecture] Conformance Tests should have at least two untainted no
   assert.equal(get('/api/v1/nodes').items.map(({ spec }) => spec.taints ?? []), [[], [], []]);
 });
 
+test('[sig-node] Pods should run through the lifecycle of Pods and PodStatus', () => {
+  const readiness = ({ conditions }) => conditions.filter(({ type }) => type === 'Ready' || type === 'ContainersReady');
+  // The simulator lets only a pod's own peer write its status.
+  runPod({}, { nodeName: follower.name }, { labels: { kept: 'yes' } });
+  const { spec } = get('pods/p');
+  ok('PATCH', 'pods/p', { metadata: { labels: { patched: 'yes' } }, spec: { containers: [{ ...spec.containers[0], image: 'shoal/app:2' }] } });
+  eventually(() => get('pods/p').status.containerStatuses.map(({ image, ready }) => [image, ready]), [['shoal/app:2', true]]);
+
+  const pod = get('pods/p/status');
+  assert.equal(pod.metadata.labels, { kept: 'yes', patched: 'yes' });
+  for (const condition of readiness(pod.status)) condition.status = 'False';
+  assert.equal(readiness(ok('PUT', 'pods/p/status', pod).status).map(({ status }) => status), ['False', 'False']);
+
+  ok('DELETE', 'pods?labelSelector=kept%3Dyes');
+  expectReady(0);
+});
+
 test('[sig-api-machinery] OrderedNamespaceDeletion namespace deletion should delete pod first', () => {
   const path = `/api/v1/namespaces/${namespace}`;
   runPod({}, {}, { finalizers: ['example.com/hold'] });

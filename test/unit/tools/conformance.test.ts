@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { idleWarnings } from '../../../cluster/api/resources/unsupported.ts';
 import { resourceTable } from '../../../cluster/api/routing/builtin.ts';
 import { citations, citedIn } from '../../conformance/cited.ts';
-import { exceptions } from '../../conformance/exceptions.ts';
+import { exceptions, racyTest } from '../../conformance/exceptions.ts';
 import { conformanceTests, keyOf, sigOf } from '../../conformance/names.ts';
 import { readResults, saveResult } from '../../conformance/record.ts';
 import { focusOf, reportsIn } from '../../conformance/suite.ts';
@@ -97,12 +97,12 @@ test('every test has an official pass or an own test, and the docs count them se
   const { files } = citations(tests.map(({ name }) => keyOf(name)));
   for (const [tier, ofTier] of [...Map.groupBy(tests, (each) => each.tier), ['All', tests]]) {
     const { passed = [], excepted = [], newer = [], ...failures } = Object.groupBy(ofTier.map(({ name }) => keyOf(name)),
-      (key) => follower[key]?.verdict ?? (exceptions.has(key) ? 'excepted' : 'newer'));
+      (key) => (exceptions.has(key) || key === racyTest ? 'excepted' : follower[key]?.verdict ?? 'newer'));
     assert.equal(Object.values(failures), []);
     assert.equal([...excepted, ...newer].filter((key) => !files.has(key)), []);
     assert.match(docs, `| ${[tier, ofTier.length, passed.length, excepted.length, newer.length].join(' | ')} |`);
   }
-  for (const key of exceptions.keys()) assert.match(docs, `| ${key} |`);
+  for (const key of [...exceptions.keys(), racyTest]) assert.match(docs, `| ${key} |`);
 });
 
 test('every served kind has an effect, or is warned about and listed as unsupported', () => {
