@@ -1,9 +1,11 @@
 // Rotates a container's log file.
 
 import { spawnSync } from 'node:child_process';
-import { closeSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
-import { installExchange } from '../images/install.ts';
+import { replaceFile } from '../../host/replace-file.ts';
+import { exchangeProgram } from './exchange.ts';
 
 /**
  * Moves the log to `PATH.1` and puts an empty file in its place, in one step. A collector looks for the new file as soon
@@ -27,6 +29,16 @@ export function rotateLog(path: string, programDir?: string): void {
   if (statSync(path, { bigint: true }).ino !== ino) return;
   renameSync(path, older);
   createEmpty(path);
+}
+
+/** Returns the program's path, or null if it was not built for this machine. */
+function installExchange(dir: string): string | null {
+  const base64 = exchangeProgram[process.arch === 'x64' ? 'amd64' : process.arch];
+  if (process.platform !== 'linux' || base64 === undefined) return null;
+  const path = join(dir, 'exchange');
+  mkdirSync(dir, { recursive: true });
+  replaceFile(path, Buffer.from(base64, 'base64'), { mode: 0o755, durable: false });
+  return path;
 }
 
 const createEmpty = (path: string): void => closeSync(openSync(path, 'a', 0o640));

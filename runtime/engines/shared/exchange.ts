@@ -1,4 +1,4 @@
-// Made by build.sh from exchange.c: the static program that swaps two files, by architecture.
+// Made by ../images/build.sh from exchange.c: the static program that swaps two files, by architecture.
 
 /** Keys are the names that Docker and Go use; values are whole ELF files in base64. */
 export const exchangeProgram: Readonly<Record<string, string>> = {
