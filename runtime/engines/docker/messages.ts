@@ -6,6 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type Dockerode from 'dockerode';
+import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
 import type { ContainerFact, ContainerSpec } from '../../../cluster/ports.ts';
 import { containerFact, lifeOf } from './facts.ts';
 import { label } from '../shared/labels.ts';
@@ -21,12 +22,17 @@ export interface Messages {
   /** The mount for a container that is about to be made; null where its spec asks for none. */
   mount(name: string, spec: ContainerSpec): Promise<Dockerode.MountSettings | null>;
   drop(name: string): Promise<void>;
+  /** If the kernel's notice reaches Docker after the exit, Docker sends the event but leaves `OOMKilled` false. */
+  ranOutOfMemory(id: string): void;
 }
+
+const killedExitCode = 137;
 
 export function openMessages(docker: Dockerode, dir: string): Messages {
   const home = join(dir, 'messages');
   mkdirSync(home, { recursive: true, mode: 0o711 });
   const pathOf = (name: string): string => join(home, name.replace(/^\//, ''));
+  const outOfMemory = new Set<string>();
   async function lastWords(info: Dockerode.ContainerInspectInfo): Promise<string> {
     const said = firstBytes(pathOf(info.Name));
     const labels: Labels = info.Config.Labels;
@@ -36,6 +42,7 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
   return {
     async factOf(info) {
       const fact = containerFact(info, lifeOf(info) === 'exited' ? await lastWords(info) : '');
+      if (info.State.ExitCode === killedExitCode && outOfMemory.has(info.Id)) return { ...fact, oomKilled: true };
       const isDiscarded = info.State.Running && !info.HostConfig.Memory && !(await featuresOf(docker)).limitsMemory;
       return isDiscarded ? { ...fact, unenforced: ['memory'] } : fact;
     },
@@ -46,6 +53,11 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
       return { Type: 'bind', Source: path, Target: spec.terminationMessagePath, ReadOnly: false };
     },
     drop: (name) => removeMessageFile(pathOf(name)),
+    ranOutOfMemory(id) {
+      outOfMemory.add(id);
+      const [oldest = ''] = outOfMemory;
+      if (outOfMemory.size > kubeletLimits.oomEventsKept) outOfMemory.delete(oldest);
+    },
   };
 }
 

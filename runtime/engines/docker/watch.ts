@@ -19,7 +19,7 @@ const reconnectMsMin = 200, reconnectMsMax = 5_000;
 export interface EngineWatch { close(): Promise<void> }
 
 export interface Watched extends SandboxHost {
-  readonly messages: { readonly factOf: FactOf };
+  readonly messages: { readonly factOf: FactOf; ranOutOfMemory?(id: string): void };
 }
 
 export function watchEngine(watched: Watched, deliver: (event: ContainersEvent) => void): EngineWatch {
@@ -70,6 +70,7 @@ export function watchEngine(watched: Watched, deliver: (event: ContainersEvent) 
   function event({ Action: action, Actor: { ID: id, Attributes: attributes } }: EngineEvent): void {
     const sandbox = attributes[label.kind] === 'sandbox';
     if (action === 'destroy') return gone(id, sandbox);
+    if (action === 'oom') messages.ranOutOfMemory?.(id);
     look(id, sandbox).then((found) => { if (!closed) deliver(found); }, (error: unknown) => {
       // Gone between the event and the look: its `destroy` follows. Anything else shows in the next list.
       if (statusOf(error) === 404) gone(id, sandbox);

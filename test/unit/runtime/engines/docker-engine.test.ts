@@ -13,7 +13,9 @@ import { withApiVersion } from '../../../../runtime/engines/docker/api-version.t
 import { confinement } from '../../../../runtime/engines/docker/confinement.ts';
 import { engineFiles, requireSharedFiles } from '../../../../runtime/engines/docker/engine-files.ts';
 import { load, pull } from '../../../../runtime/engines/docker/images.ts';
+import { openMessages } from '../../../../runtime/engines/docker/messages.ts';
 import { openFileLimits } from '../../../../runtime/engines/docker/open-files.ts';
+import { watchEngine } from '../../../../runtime/engines/docker/watch.ts';
 import { imageArchive, sandboxImage } from '../../../../runtime/engines/images/archive.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-engine-'));
@@ -92,6 +94,23 @@ test('calls carry an API version that the engine supports, also after an upgrade
     assert.is((await docker.info()).url, `/v${expected}/info`);
     await docker.ping().catch(() => {});
   }
+});
+
+test('an out-of-memory event counts although Docker got it after the exit', async () => {
+  const inspected = (Id) => ({
+    Id, Name: `/${Id}`, Created: '2026-01-01T00:00:00Z', Config: { Labels: {} }, HostConfig: {},
+    State: { Status: 'exited', ExitCode: 137, OOMKilled: false, StartedAt: '2026-01-01T00:00:00Z', FinishedAt: '2026-01-01T00:00:01Z' },
+  });
+  const docker = engine({
+    events: () => [200, { Action: 'oom', Actor: { ID: 'hungry', Attributes: {} } }],
+    json: () => [200, inspected('hungry')],
+  });
+  const messages = openMessages(docker, dir), reported = Promise.withResolvers();
+  const watch = watchEngine({ docker, owner: 'peer', messages }, ({ container }) => container && reported.resolve(container));
+  const { oomKilled } = await reported.promise.finally(watch.close);
+  assert.is(oomKilled, true);
+  assert.is((await messages.factOf(inspected('hungry'))).oomKilled, true, 'in a later list too');
+  assert.is((await messages.factOf(inspected('stopped'))).oomKilled, false);
 });
 
 test('runAsNonRoot refuses every spelling of root', async () => {
