@@ -1,6 +1,6 @@
 // The harness for Docker and containerd, and the tests of isolation that both must pass.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -133,7 +133,11 @@ const restricted: ContainerSecurity = {
 
 export function engineContract(it) {
   it('a program that outgrows its memory is reported as killed for it', async (harness) => {
-    const id = await launch(harness, 'exec tail /dev/zero', { memoryLimitBytes: 16 * 1024 * 1024 });
+    // An engine watches a container's memory only once it has started it.
+    const source = mkdtempSync(join(harness.dir, 'signal-')), mounts = [{ source, target: '/signal', readOnly: true }];
+    const script = 'until [ -e /signal/go ]; do sleep 0.05; done; exec tail /dev/zero';
+    const id = await launch(harness, script, { mounts, memoryLimitBytes: 16 * 1024 * 1024 });
+    writeFileSync(join(source, 'go'), '');
     assert.is((await exited(harness, id)).exitCode, 137);
     // The kernel tells the engine of the two in any order.
     await harness.until('the engine knows why', () => lastFact(harness, id)?.oomKilled === true);
