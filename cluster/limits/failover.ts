@@ -30,4 +30,6 @@ export const failoverLimits = {
   rebalancedPodsMax: 5,
   /** ReplicaSets examined in one round. Each may cost a trial placement on the leader's event loop. */
   rebalanceSetsMax: 64,
+  /** Pods on tainted nodes of which a leader remembers that a clock ahead of its own has bound them. */
+  boundAheadPodsMax: 10_000,
 } as const;

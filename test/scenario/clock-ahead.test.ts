@@ -24,4 +24,20 @@ test('pods that a leader of the future has placed are evicted in time', () => {
   scene.until('ten pods are ready elsewhere', replaced, 60_000);
 });
 
+test('a toleration does not start over when the clock reaches the time at which such a leader bound the pod', () => {
+  const scene = createScene(calmPlan(23, 3));
+  scene.form();
+  const { number, name } = scene.leader();
+  scene.strike({ kind: 'clock-jump', peer: number, skewMs: 100_000, forMs: 3_600_000 });
+  const spec = {
+    nodeSelector: { 'kubernetes.io/hostname': name }, containers: [{ name: 'app', image: 'shoal/app:1' }],
+    tolerations: [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 120 }],
+  };
+  accepted(scene.call(number, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: 'p' }, spec }), 201);
+  scene.settle();
+  scene.strike({ kind: 'power', peers: [number], forMs: 3_600_000 });
+  const tookMs = scene.until('an eviction', () => scene.pods()[0].metadata.deletionTimestamp !== undefined, 140_000);
+  assert.ok(tookMs >= 120_000, `evicted after ${tookMs} ms`);
+});
+
 test.run();

@@ -46,8 +46,27 @@ export const evictionController: ControllerDefinition = {
 
 /** The controller as a leader runs it, with default tolerations extended as `failover.ts` decides. */
 export function createEvictionController(services: PeerServices): ControllerDefinition {
-  const failover = createFailover(services);
-  return { ...evictionController, reconcile: (state, key, context) => evict(state, key, context, failover) };
+  const failover = createFailover(services), arrivalOf = createArrivals();
+  return { ...evictionController, reconcile: (state, key, context) => evict(state, key, context, failover, arrivalOf) };
+}
+
+/** When the pod came to its node; 0 if a leader whose clock was ahead wrote that down. */
+function arrivalMs(pod: Pod, nowWallMs: number): number {
+  const boundMs = parseTime(conditionOf(pod.status?.conditions, 'PodScheduled')?.lastTransitionTime)
+    ?? parseTime(pod.metadata.creationTimestamp) ?? 0;
+  return boundMs > nowWallMs ? 0 : boundMs;
+}
+
+/** Keeps ignoring a time from the future once this clock has passed it, or the toleration would start over then. */
+function createArrivals(): typeof arrivalMs {
+  const boundAhead = new Set<string>();
+  return (pod, nowWallMs) => {
+    const cameMs = boundAhead.has(pod.metadata.uid) ? 0 : arrivalMs(pod, nowWallMs);
+    if (cameMs === 0) boundAhead.add(pod.metadata.uid);
+    const [oldest = ''] = boundAhead;
+    if (boundAhead.size > failoverLimits.boundAheadPodsMax) boundAhead.delete(oldest);
+    return cameMs;
+  };
 }
 
 const noExecute = (node: Node): readonly Taint[] =>
@@ -71,19 +90,21 @@ function threatened(state: State, { type, key, object, previous }: Change): read
   return podsOnNode(state, name).map((pod) => keyOf(resources.pods, pod));
 }
 
-export function evict(state: State, key: string, { nowWallMs }: ReconcileContext, failover?: Failover): Reconciliation {
+export function evict(
+  state: State, key: string, { nowWallMs }: ReconcileContext, failover?: Failover, arrivalOf: typeof arrivalMs = arrivalMs,
+): Reconciliation {
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null || isTerminating(pod) || isEnded(pod)) return nothing;
   const node = nodeOf(state, pod);
   const taints = node === null ? [] : noExecute(node);
-  const dueMs = evictionDueMs(pod, taints, nowWallMs);
+  const cameMs = arrivalOf(pod, nowWallMs), dueMs = evictionDueMs(pod, taints, nowWallMs, cameMs);
   if (node === null || dueMs === null) return nothing;
   if (dueMs > nowWallMs) return { steps: [], requeueAfterMs: dueMs - nowWallMs };
   const forSilence = taints.every((taint) => taint.key === taintNotReady || taint.key === taintUnreachable);
   if (forSilence && (isDisrupted(state) || failover?.sharesFault(node) === true)) {
     return { steps: [], requeueAfterMs: limits.evictionRetryMs };
   }
-  const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, failover);
+  const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, cameMs, failover);
   if (extraMs > 0) return { steps: [], requeueAfterMs: extraMs };
   const leaving = disrupted(
     pod, 'DeletionByTaintManager', 'Taint manager: deleting due to NoExecute taint', nowWallMs);
@@ -100,12 +121,12 @@ export function evict(state: State, key: string, { nowWallMs }: ReconcileContext
 }
 
 /** How much longer a pod stays whose tolerations have run out. Explicit tolerations are never extended. */
-function extensionMs(state: State, pod: Pod, node: Node, nowWallMs: number, failover: Failover): number {
+function extensionMs(state: State, pod: Pod, node: Node, nowWallMs: number, cameMs: number, failover: Failover): number {
   const defaults = defaultTolerationsOf(state, pod);
   const leftMsWith = (tolerationSeconds: number): number => {
     const tolerations = (pod.spec.tolerations ?? [])
       .map((one) => defaults.includes(one) ? { ...one, tolerationSeconds } : one);
-    const dueMs = evictionDueMs({ ...pod, spec: { ...pod.spec, tolerations } }, noExecute(node), nowWallMs);
+    const dueMs = evictionDueMs({ ...pod, spec: { ...pod.spec, tolerations } }, noExecute(node), nowWallMs, cameMs);
     return (dueMs ?? Infinity) - nowWallMs;
   };
   const explicitMs = leftMsWith(Infinity);
@@ -119,14 +140,14 @@ function extensionMs(state: State, pod: Pod, node: Node, nowWallMs: number, fail
   return budgetMs <= 0 || failover.fitsBudget(pod) ? 0 : Math.min(budgetMs, failoverLimits.budgetRetryMs);
 }
 
-/** When the pod has to go, in wall-clock milliseconds; null: never, as things are. */
-export function evictionDueMs(pod: Pod, taints: readonly Taint[], nowWallMs: number): number | null {
+/**
+ * When the pod has to go, in wall-clock milliseconds; null: never, as things are. A pod that came after the taint
+ * gets its whole toleration too.
+ */
+export function evictionDueMs(
+  pod: Pod, taints: readonly Taint[], nowWallMs: number, cameMs: number = arrivalMs(pod, nowWallMs),
+): number | null {
   let due: number | null = null;
-  // One that came later, and tolerates the taint for a while, has that while too; unless a leader whose clock
-  // was ahead wrote down when it came.
-  const boundMs = parseTime(conditionOf(pod.status?.conditions, 'PodScheduled')?.lastTransitionTime)
-    ?? parseTime(pod.metadata.creationTimestamp) ?? 0;
-  const cameMs = boundMs > nowWallMs ? 0 : boundMs;
   for (const taint of taints) {
     const matching = (pod.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));
     if (matching.length === 0) return nowWallMs;
