@@ -12,6 +12,7 @@ import type { NodeIdentity } from '../engines/images/store/nodes.ts';
 import type { Lender } from '../engines/images/store/serve.ts';
 import type { Store } from '../engines/images/store/store.ts';
 import { messageOf } from '../engines/shared/errors.ts';
+import { hostArchitecture } from '../host/architecture.ts';
 import { thresholdOf } from '../host/pressure.ts';
 import type { Settings } from './settings.ts';
 
@@ -32,7 +33,7 @@ export interface PeerImageStore extends ImageStorePort, ClusterImages {
 
 export function createImageStore(options: ImageStoreOptions): PeerImageStore {
   const { settings: { name: node, evictionHard }, state, identity, deliver, warn } = options;
-  const dir = join(options.dir, 'image-store'), architecture = process.arch === 'x64' ? 'amd64' : process.arch;
+  const dir = join(options.dir, 'image-store'), architecture = hostArchitecture();
   const closing = new AbortController();
   let opened: Promise<Store> | null = null, lender: Lender | null = null;
 

@@ -7,6 +7,7 @@ import { versionInfo } from '../../cluster/api/model/version.ts';
 import { nodeName } from '../../cluster/ids.ts';
 import { releaseInfo } from '../../cluster/objects/node-release.ts';
 import { thisRelease } from '../../cluster/release.ts';
+import { hostArchitecture } from '../host/architecture.ts';
 import { machineIds } from '../host/machine.ts';
 import { processFigures } from '../host/process-figures.ts';
 import { nodeCapacity } from './node-resources.ts';
@@ -14,7 +15,7 @@ import type { Settings } from './settings.ts';
 
 export function nodeConfig(dir: string, settings: Settings, runtimeVersion: string): PeerConfig {
   const os = process.platform === 'win32' ? 'windows' : process.platform;
-  const arch = process.arch === 'x64' ? 'amd64' : process.arch;
+  const arch = hostArchitecture();
   return {
     process: processFigures,
     name: nodeName(settings.name), hostIP: settings.hostIP, apiPort: settings.apiPort,

@@ -6,6 +6,7 @@ import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { thisRelease } from '../../../cluster/release.ts';
+import { hostArchitecture } from '../../host/architecture.ts';
 import { readTextFile } from '../../host/text-file.ts';
 import type { Format } from './software.ts';
 
@@ -43,7 +44,7 @@ function filesAt(path: string): ReleaseFile[] {
 function ownInstallation(): ReleaseFile[] {
   const root = dirname(dirname(process.execPath));
   if (!import.meta.dirname.startsWith(join(root, 'lib', 'runtime'))) return [];
-  return [{ version: thisRelease.version, arch: process.arch === 'x64' ? 'amd64' : process.arch, format: 'archive', path: root }];
+  return [{ version: thisRelease.version, arch: hostArchitecture(), format: 'archive', path: root }];
 }
 
 export interface Contents {

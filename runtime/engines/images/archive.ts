@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import { pack } from 'tar-stream';
+import { hostArchitecture } from '../../host/architecture.ts';
 import { tinyProgram } from './tiny.ts';
 
 export interface BuiltinImage {
@@ -22,7 +23,7 @@ export const builtinImages: readonly BuiltinImage[] = [sandboxImage, helloImage]
 
 /** Docker's name of this machine's architecture, as far as `tiny` was compiled for it. */
 export function architecture(): string | null {
-  const name = process.arch === 'x64' ? 'amd64' : process.arch;
+  const name = hostArchitecture();
   return name in tinyProgram ? name : null;
 }
 

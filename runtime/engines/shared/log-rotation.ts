@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
+import { hostArchitecture } from '../../host/architecture.ts';
 import { replaceFile } from '../../host/replace-file.ts';
 import { exchangeProgram } from './exchange.ts';
 
@@ -33,7 +34,7 @@ export function rotateLog(path: string, programDir?: string): void {
 
 /** Returns the program's path, or null if it was not built for this machine. */
 function installExchange(dir: string): string | null {
-  const base64 = exchangeProgram[process.arch === 'x64' ? 'amd64' : process.arch];
+  const base64 = exchangeProgram[hostArchitecture()];
   if (process.platform !== 'linux' || base64 === undefined) return null;
   const path = join(dir, 'exchange');
   mkdirSync(dir, { recursive: true });
