@@ -122,6 +122,7 @@ it('a log is rotated, and a follower gets every line once', async (harness) => {
     await harness.until('a rotation', () => received() >= (n + 3000) * 4000 && fs.statSync(file, { throwIfNoEntry: false })?.size < 2e6);
     await exec(harness, id, `echo > /tmp/${n}`);
   }
+  assert.ok(fs.existsSync(`${harness.dir}/exchange`), 'by the program that swaps files');
   await harness.until('the end', () => harness.events.some(({ type }) => type === 'log-end'));
   // containerd may split the line that it is writing when it reopens the file.
   const lines = textOf(harness, 'log').replaceAll('\n', '').match(/.{1,3999}/g);

@@ -414,6 +414,7 @@ withRuntime('a log is rotated once, and readers go over the seam', async (runtim
   await until('the last part', () => readdirSync(files).every((file) => !/^(out|err)\.\d+$/.test(file)));
   assert.ok(readFileSync(join(files, 'log')).length <= limits.containerLogBytesMax + 1024 * 1024);
   assert.ok(existsSync(join(files, 'log.1')), 'the older file is kept');
+  assert.ok(existsSync(join(files, 'exchange')), 'by the program that swaps files');
   const inLog = readFileSync(join(files, 'log'), 'utf8').split('\n').length - 1;
   const tail = (await logOf(id, { follow: false, tailLines: inLog + 10 })).trimEnd().split('\n');
   assert.is(tail.length, inLog + 10, 'the tail reaches into the older file');
