@@ -72,7 +72,8 @@ export function createTimeline(core: Core): Timeline {
       if (isWorkerNode(node)) record(type === 'ADDED' ? 'joined' : 'left', name);
     } else if (isReadyNode(node)) {
       const sinceMs = notReadySinceMs.get(name);
-      if (notReadySinceMs.delete(name)) record('ready', name, since(sinceMs ?? null));
+      if (sinceMs !== undefined) record('ready', name, since(sinceMs));
+      notReadySinceMs.delete(name);
     } else if (previous !== null && isReadyNode(previous) && !isFailing(name)) {
       notReadySinceMs.set(name, core.now());
       const { message = '' } = conditionOf(node.status?.conditions, 'Ready') ?? {};
