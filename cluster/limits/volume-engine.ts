@@ -18,6 +18,8 @@ export const volumeEngineLimits = {
   toolTimeoutMs: 10 * 60_000,
   /** Time for a file system to write out its cache when its peer is removed. */
   writeOutMs: 5_000,
+  /** Time for the kernel to release a device after its file system was unmounted. */
+  releaseMs: 5_000,
   /** Calls of one kind that wait for one volume. */
   queuedCallsMax: 64,
   /** I/O waits this long for a connection before it fails: in effect for ever, since the log decides who has failed. */

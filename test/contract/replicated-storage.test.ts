@@ -2,7 +2,7 @@
 
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { open, readFile, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -59,6 +59,21 @@ async function attach(node, attachment, grow = false) {
   await node.must('start-front', { attachment });
   await node.must('mount', { grow });
 }
+
+/**
+ * Refuses to grow a mounted file system. Meanwhile a container starts, whose mount namespace keeps a copy of the mount.
+ * The first try offline finds the device busy, as it is while such a namespace ends.
+ */
+const offlineResizer = (holder) => `#!/bin/sh
+if grep -q "^$1 " /proc/self/mounts; then
+  unshare --mount sh -c 'sleep 120 </dev/null >/dev/null 2>&1 & echo $! >${holder}'
+elif mkdir ${holder}.tried 2>/dev/null; then
+  echo "resize2fs: Device or resource busy while trying to open $1" >&2
+else
+  PATH="\${PATH#*:}" exec resize2fs "$@"
+fi
+exit 1
+`;
 
 test.before(() => {
   root = mkdtempSync(join(tmpdir(), 'shoal-replicated-'));
@@ -194,6 +209,20 @@ step('another node mounts it at a larger size', async () => {
   await fence([b, c]);
   await startWriter([c, b]);
   await attach(c, 'third', true);
+  const { blocks, bsize } = await statfs(await pathOn(c, ''));
+  assert.ok(blocks * bsize > sizeBytes * 0.8);
+  assert.is(await readFile(await pathOn(c, 'held'), 'utf8'), 'held');
+});
+
+step('it grows offline too, while another mount namespace has a copy of the mount', async () => {
+  const [, b, c] = nodes, holder = join(root, 'holder');
+  writeFileSync(join(root, 'resize2fs'), offlineResizer(holder), { mode: 0o755 });
+  process.env.PATH = `${root}:${process.env.PATH}`;
+  await c.must('detach', { force: false });
+  sizeBytes += 128 * mebibyte;
+  await fence([b, c]);
+  await startWriter([c, b]);
+  await attach(c, 'fourth', true).finally(() => process.kill(Number(readFileSync(holder, 'utf8'))));
   const { blocks, bsize } = await statfs(await pathOn(c, ''));
   assert.ok(blocks * bsize > sizeBytes * 0.8);
   assert.is(await readFile(await pathOn(c, 'held'), 'utf8'), 'held');

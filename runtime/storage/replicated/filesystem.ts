@@ -1,6 +1,8 @@
 // The ext4 file system on a volume's device.
 
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { launchNow } from '../../host/launcher.ts';
+import { poll } from './daemon.ts';
 import type { AttachmentPaths } from './paths.ts';
 import { patientTool, timerMsMax } from './tools.ts';
 
@@ -16,23 +18,39 @@ export async function formatIfBlank(device: string): Promise<void> {
 }
 
 export async function mountFilesystem(device: string, { mount, data }: AttachmentPaths, grow: boolean): Promise<void> {
-  // _netdev has systemd unmount it before it stops the network.
-  const mountIt = (): Promise<string> => patientTool('mount', '-t', 'ext4', '-o', 'errors=remount-ro,_netdev', device, mount);
-  await mountIt().catch(async (error: unknown) => {
-    const type = await signatureOf(device);
-    throw type === 'ext4' ? error : notExt4(type);
-  });
+  await mountDevice(device, mount);
   // Growing online is journalled, but needs CAP_SYS_RESOURCE, which some containers lack.
   if (grow && !await patientTool('resize2fs', device).then(() => true, () => false)) {
     await patientTool('umount', mount);
-    // e2fsck also fails when it has corrected something. resize2fs refuses a file system that still has errors.
-    await patientTool('e2fsck', '-f', '-p', device).catch(() => undefined);
-    await patientTool('resize2fs', device);
-    await mountIt();
+    // A container that has started meanwhile may have a copy of the mount. Removing the mount point unmounts that too.
+    await patientTool('rmdir', mount);
+    await growOffline(device);
+    await mountDevice(device, mount);
   }
   // Pods get a directory in it. That hides lost+found, which initdb refuses, and doesn't exist while nothing is mounted.
   await patientTool('mkdir', '-p', '--mode=777', data);
   await patientTool('sync', '--file-system', data);
+}
+
+async function mountDevice(device: string, mount: string): Promise<void> {
+  // _netdev has systemd unmount it before it stops the network.
+  const options = 'errors=remount-ro,_netdev,X-mount.mkdir=0700';
+  await patientTool('mount', '-t', 'ext4', '-o', options, device, mount).catch(async (error: unknown) => {
+    const type = await signatureOf(device);
+    throw type === 'ext4' ? error : notExt4(type);
+  });
+}
+
+/** Tries again for a while, since a mount namespace that is just ending keeps the device busy. */
+async function growOffline(device: string): Promise<void> {
+  let failure: unknown = null;
+  const hasGrown = async (): Promise<boolean> => {
+    // e2fsck also fails when it has corrected something. resize2fs refuses a file system that still has errors.
+    await patientTool('e2fsck', '-f', '-p', device).catch(() => undefined);
+    failure = await patientTool('resize2fs', device).then(() => null, (error: unknown) => error);
+    return failure === null;
+  };
+  if (!await poll(hasGrown, volumeEngineLimits.releaseMs)) throw failure;
 }
 
 /** Afterwards the file system is clean and writes nothing more, even if another mount namespace still has it. */
