@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
+import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
 
 const hasRestic = process.platform === 'linux' && spawnSync('restic', ['version']).status === 0;
@@ -74,5 +76,29 @@ needingRestic('a copy replaces what the target held, and missing data is not cop
     assert.equal(await call({ call: 'copy', handle: 'old', path: volume('new') }), { ok: true });
     assert.is(listing(volume('new')), listing(volume('old')));
   }));
+
+(engineProblem() === null ? test : test.skip)('the backup of an image keeps no other volume mounted', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')), { PATH } = process.env, other = join(dir, 'other');
+  const sh = (script) => execFileSync('sh', ['-ec', script], { cwd: '/', env: { PATH: `${PATH}:/usr/sbin:/sbin`, dir } });
+  sh('mount -t tmpfs tmpfs "$dir"; mount --make-shared "$dir"');
+  try {
+    sh(`cd "$dir"; mkdir -p files/data mount other; touch files/data/file
+      mkfs.ext4 -q -d files image 8M; mount -t tmpfs tmpfs other`);
+    // In place of a long upload, during which the host unmounts the other volume.
+    writeFileSync(join(dir, 'restic'), `#!/bin/sh -e
+      nsenter --mount=/proc/${process.pid}/ns/mnt umount ${other}
+      cat /proc/self/mounts >${dir}/seen
+      echo '{"snapshot_id":"f00","total_bytes_processed":0}'`, { mode: 0o755 });
+    process.env.PATH = `${dir}:${PATH}`;
+    await saveSnapshot({ location: '/nowhere', password: 'secret', environment: {}, id: null },
+      { directory: join(dir, 'mount', 'data'), image: join(dir, 'image') }, 'claim', new AbortController().signal);
+    const seen = readFileSync(join(dir, 'seen'), 'utf8');
+    assert.equal([seen.includes(join(dir, 'mount')), seen.includes(other)], [true, false]);
+    assert.not.ok(existsSync(join(dir, 'mount', 'data')), 'its own mount is not on the host');
+  } finally {
+    process.env.PATH = PATH;
+    sh('umount --lazy "$dir"; rmdir "$dir"');
+  }
+});
 
 test.run();

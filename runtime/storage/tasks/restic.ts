@@ -46,7 +46,10 @@ export async function hasSnapshot(repository: Repository, id: string): Promise<b
 const saveScript = `cd "$1"; stat -c '%u %g %a' .
 [ -z "$(find . -mindepth 1 -print -quit)" ] || exec restic --no-cache backup --json --quiet --force --host shoal --tag "$2" .`;
 
-/** The mount is private, so it ends with restic. Mounting replays the journal, as after a power cut. */
+/**
+ * Runs in a mount namespace of its own, so the mount ends with restic. The host's unmounts must reach that namespace,
+ * or a long backup would keep other volumes' devices busy. Mounting replays the journal, as after a power cut.
+ */
 const mountScript = 'mount -t ext4 -o loop,nodev,nosuid,noexec "$3" "${1%/data}"; ';
 
 export interface Source {
@@ -61,7 +64,7 @@ export interface Source {
 export async function saveSnapshot(repository: Repository, source: Source, claim: string, signal: AbortSignal): Promise<Snapshot | null> {
   const { directory, image } = source;
   const command = image === undefined ? script(saveScript, directory, claim)
-    : ['unshare', '--mount', ...script(mountScript + saveScript, directory, claim, image)];
+    : ['unshare', '--mount', '--propagation', 'slave', ...script(mountScript + saveScript, directory, claim, image)];
   const [first = '', ...lines] = (await run(repository, command, signal, source.isLive === true ? [3] : [])).trim().split('\n');
   if (lines.length === 0) return null;
   const [uid = '', gid = '', mode = ''] = first.split(' ');
