@@ -26,6 +26,7 @@ import { podImages } from './images/pod-images.ts';
 import type { ClusterImages } from './images/pod-images.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
 import { openPulledImages } from './images/pulled-images.ts';
+import { warnOfFallback } from './shared/log-rotation.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface ContainerdOptions extends SandboxOptions {
@@ -35,6 +36,7 @@ export interface ContainerdOptions extends SandboxOptions {
   /** Without it, log collectors don't find the containers' logs. */
   readonly podLogs?: PodLogs | undefined;
   readonly deliver: (event: ContainersEvent) => void;
+  readonly log?: (line: string) => void;
 }
 
 export interface ContainerdRuntime extends ContainersPort {
@@ -46,7 +48,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
   const { owner, dir } = options;
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const cri = connectCri(options.socket);
-  const logs = new LogFiles(cri, dir);
+  const logs = new LogFiles(cri, dir, options.log && warnOfFallback(options.log));
   const sandboxes = new Sandboxes(cri, options);
   const containers = new Containers(cri, owner, sandboxes, logs, options.podLogs);
   const parts = { cri, logs, sandboxes, containers, execs: new ExecProcesses() };

@@ -90,7 +90,7 @@ async function openContainerd(options: ContainersOptions): Promise<Containers> {
   }
   const engine = version === null ? options.engine ?? '' : containerdPrefix + version;
   if (version !== null) log(`containers run in containerd ${version}`);
-  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null, images, podLogs });
+  const runtime = createContainerdRuntime({ socket, owner, dir, hostIP, deliver, network: network ?? null, images, podLogs, log });
   async function uninstall(): Promise<void> {
     const { removeLeftovers } = await import('./containerd/leftovers.ts');
     await removeLeftovers(socket, () => false);

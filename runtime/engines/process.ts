@@ -29,6 +29,7 @@ import { findTools, peerFile, writeShim } from './process/shim.ts';
 import { usageOfSessions } from './process/usage.ts';
 import { machineUsage } from '../host/machine.ts';
 import type { RuntimeUsage } from '../../cluster/usage.ts';
+import { warnOfFallback } from './shared/log-rotation.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 
 export interface ProcessRuntimeOptions {
@@ -141,7 +142,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
   const namespaces = openMountNamespaces(dir, warn);
   const tools = findTools();
   const machine: Machine = {
-    records, groups, builtins, sh: tools.sh, shim: writeShim(dir, tools),
+    records, groups, builtins, sh: tools.sh, shim: writeShim(dir, tools), onRotationFallback: warnOfFallback(warn),
     changed(container) {
       deliver({ type: 'container-changed', container });
       if (container.state === 'exited') ended(container.id);

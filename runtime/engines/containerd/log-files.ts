@@ -12,6 +12,7 @@ import type { OpenLog } from '../shared/engine-port.ts';
 import { createLogReader } from '../shared/log-reader.ts';
 import type { LogReader } from '../shared/log-reader.ts';
 import { rotateLog } from '../shared/log-rotation.ts';
+import type { OnFallback } from '../shared/log-rotation.ts';
 import { hasCode } from './client.ts';
 import type { CriClient } from './client.ts';
 import { label } from './labels.ts';
@@ -30,13 +31,15 @@ interface ActiveLog {
 export class LogFiles {
   readonly #cri: CriClient;
   readonly #runtimeDir: string | undefined;
+  readonly #onFallback: OnFallback | undefined;
   /** The logs that may still grow, by container. */
   readonly #active = new Map<string, ActiveLog>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(cri: CriClient, runtimeDir?: string) {
+  constructor(cri: CriClient, runtimeDir?: string, onFallback?: OnFallback) {
     this.#cri = cri;
     this.#runtimeDir = runtimeDir;
+    this.#onFallback = onFallback;
     this.#timer = setInterval(() => {
       for (const [id, log] of this.#active) if (!log.reopening && !log.ending) void this.#rotateIfFull(id, log);
     }, containerdLimits.logCheckMs).unref();
@@ -124,7 +127,7 @@ export class LogFiles {
       const file = statSync(log.path, { throwIfNoEntry: false });
       if (!log.rotating && file !== undefined) {
         if (file.size < limits.containerLogBytesMax) return;
-        rotateLog(log.path, this.#runtimeDir);
+        rotateLog(log.path, this.#runtimeDir, this.#onFallback);
       }
       log.rotating = true;
       log.reopening = true;

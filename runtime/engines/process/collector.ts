@@ -15,6 +15,7 @@ import { dirname, join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import { rotateLog } from '../shared/log-rotation.ts';
+import type { OnFallback } from '../shared/log-rotation.ts';
 
 export interface Collector {
   /** Takes what is there; true: there is more, and it should be asked again soon. */
@@ -35,7 +36,7 @@ const recordBytesMax = 16 * 1024;
 const turnBytesMax = 256 * 1024;
 
 /** `tty`: a prompt is shown at once, and not when its line is over. */
-export function createCollector(dir: string, tty: boolean, log: string = join(dir, 'log')): Collector {
+export function createCollector(dir: string, tty: boolean, log: string = join(dir, 'log'), onFallback?: OnFallback): Collector {
   const file = join(dir, 'progress.json');
   const progress: Progress = readProgress(file);
   let lastStampMs = 0;
@@ -70,7 +71,7 @@ export function createCollector(dir: string, tty: boolean, log: string = join(di
     const parts = records.flatMap(({ bytes, whole }) =>
       [Buffer.from(`${prefix}${whole ? 'F' : 'P'} `), bytes, newline]);
     const size = existsSync(log) ? statSync(log).size : 0;
-    if (size > limits.containerLogBytesMax) rotateLog(log, dir);
+    if (size > limits.containerLogBytesMax) rotateLog(log, dir, onFallback);
     if (size === 0) mkdirSync(dirname(log), { recursive: true });
     appendFileSync(log, Buffer.concat(parts), { mode: 0o640 });
   }

@@ -12,6 +12,7 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { ContainerFact, ContainerResources, RuntimeFailure } from '../../../cluster/ports.ts';
 import { createSizer } from '../../streams/flows/sizer.ts';
 import type { Resize } from '../../streams/flows/sizer.ts';
+import type { OnFallback } from '../shared/log-rotation.ts';
 import type { ControlGroups } from './cgroup.ts';
 import { createCollector } from './collector.ts';
 import { commandLine, findProgram, programPaths } from './image.ts';
@@ -38,6 +39,7 @@ export interface Machine {
   readonly sh: string;
   readonly shim: string;
   readonly builtins: Builtins;
+  readonly onRotationFallback?: OnFallback;
   /** A container started or exited. */
   changed(fact: ContainerFact): void;
 }
@@ -112,7 +114,7 @@ const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 
 export function createProcessContainer(machine: Machine, initial: ContainerRecord): ProcessContainer {
   const { records, groups } = machine, { id } = initial, dir = records.containerDir(initial.id);
-  const collector = createCollector(dir, initial.spec.tty, initial.logPath);
+  const collector = createCollector(dir, initial.spec.tty, initial.logPath, machine.onRotationFallback);
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
   let last = records.life(record).state, released = false, moreAtMs = 0, stops = 0;

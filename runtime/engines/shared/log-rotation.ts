@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import { hostArchitecture } from '../../host/architecture.ts';
 import { replaceFile } from '../../host/replace-file.ts';
+import { messageOf } from './errors.ts';
 import { exchangeProgram } from './exchange.ts';
+
+export type OnFallback = (cause: string) => void;
 
 /**
  * Moves the log to `PATH.1` and puts an empty file in its place, in one step. A collector looks for the new file as soon
@@ -14,22 +17,35 @@ import { exchangeProgram } from './exchange.ts';
  * away by then.
  *
  * The program that does this is kept in `programDir`. Without one where it can run, or on a file system that can't
- * swap files, the rotation takes two steps.
+ * swap files, the rotation takes two steps, and `onFallback` is told why.
  */
-export function rotateLog(path: string, programDir?: string): void {
+export function rotateLog(path: string, programDir?: string, onFallback?: OnFallback): void {
   const older = `${path}.1`, { ino } = statSync(path, { bigint: true });
+  let cause = 'this system can\'t swap two files';
   try {
     const program = programDir === undefined ? null : installExchange(programDir);
     rmSync(older, { force: true });
     createEmpty(older);
-    if (program !== null) spawnSync(program, [path, older], { stdio: 'ignore', timeout: containerLogLimits.exchangeMs });
-  } catch {
+    const run = program === null ? null : spawnSync(program, [path, older], { stdio: 'ignore', timeout: containerLogLimits.exchangeMs });
+    if (run?.error !== undefined) cause = `can't run ${program} (${(run.error as NodeJS.ErrnoException).code})`;
+  } catch (error) {
     // A full disk gets here, and must not keep the log from being rotated.
+    cause = messageOf(error);
   }
   // The exit status can't tell: the program may have been killed after the swap.
   if (statSync(path, { bigint: true }).ino !== ino) return;
   renameSync(path, older);
   createEmpty(path);
+  onFallback?.(cause);
+}
+
+/** Logs only the first fallback, since a busy container causes one every few seconds. */
+export function warnOfFallback(log: (line: string) => void): OnFallback {
+  let hasWarned = false;
+  return (cause) => {
+    if (!hasWarned) log(`warning: container logs are rotated in two steps, so a log collector may miss lines: ${cause}`);
+    hasWarned = true;
+  };
 }
 
 /** Returns the program's path, or null if it was not built for this machine. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rotateLog } from '../../../../runtime/engines/shared/log-rotation.ts';
+import { rotateLog, warnOfFallback } from '../../../../runtime/engines/shared/log-rotation.ts';
 
 let dir, path;
 test.before.each(() => {
@@ -17,10 +17,10 @@ test.before.each(() => {
 });
 test.after.each(() => fs.rmSync(dir, { recursive: true }));
 
-function rotateWith(text, programDir) {
+function rotateWith(text, programDir, onFallback) {
   fs.appendFileSync(path, text);
   const { ino } = fs.statSync(path);
-  rotateLog(path, programDir);
+  rotateLog(path, programDir, onFallback);
   assert.is(fs.statSync(`${path}.1`).ino, ino, 'the writer keeps its file');
   assert.equal([`${path}.1`, path].map((file) => fs.readFileSync(file, 'utf8')), [text, '']);
 }
@@ -50,6 +50,15 @@ test('a log is still rotated if the program that swaps files can\'t be written o
   if (process.platform === 'linux') fs.chmodSync(join(dir, 'exchange'), 0o644);
   rotateWith('third\n', dir);
   rotateWith('fourth\n');
+});
+
+(process.platform === 'linux' ? test : test.skip)('the first rotation in two steps is logged, with its cause', () => {
+  const lines = [], onFallback = warnOfFallback((line) => lines.push(line));
+  rotateWith('first\n', dir, onFallback);
+  assert.equal(lines, []);
+  fs.chmodSync(join(dir, 'exchange'), 0o644);
+  for (const text of ['second\n', 'third\n']) rotateWith(text, dir, onFallback);
+  assert.equal(lines, [`warning: container logs are rotated in two steps, so a log collector may miss lines: can't run ${dir}/exchange (EACCES)`]);
 });
 
 test.run();
