@@ -24,6 +24,7 @@ import { pullContract } from './pulls.ts';
 
 const register = needingContainerd(test);
 const bridge = { name: 'shoalbcontract', subnet: parseSubnet('198.18.7.0/24'), mtu: 1500 };
+const warnings = [], log = (line) => warnings.push(line);
 let home, daemon, network;
 
 async function setUp() {
@@ -43,7 +44,7 @@ test.after(async () => {
 
 async function makeHarness() {
   if (home === undefined) await setUp();
-  return engineHarness((options) => createContainerdRuntime({ ...options, socket: daemon.socket, network }),
+  return engineHarness((options) => createContainerdRuntime({ ...options, socket: daemon.socket, network, log }),
     async ({ dir }) => fs.globSync([`${dir}/logs/*`, `${home}/root/*.cri/{containers,sandboxes}/*`]));
 }
 
@@ -129,6 +130,14 @@ it('a log is rotated, and a follower gets every line once', async (harness) => {
   assert.equal(lines.filter((line, i) => Number(line) !== i + 1), ['bye']);
   const usedBytes = await harness.port().storage.usedBytes(id);
   assert.ok(usedBytes > 10e6 && usedBytes < 15e6, `${usedBytes} bytes`);
+});
+
+it('a rotation in two steps is logged', async (harness) => {
+  // The program that swaps files can't be written there now.
+  fs.mkdirSync(`${harness.dir}/exchange`);
+  warnings.length = 0;
+  await launch(harness, `yes ${'x'.repeat(1000)} | head -n 13000; exec sleep 600`);
+  await harness.until('a warning', () => warnings.some((line) => line.includes('rotated in two steps')));
 });
 
 /** Serves an image with one empty layer to the user `shoal`. */

@@ -421,6 +421,14 @@ withRuntime('a log is rotated once, and readers go over the seam', async (runtim
   assert.is(tail.at(-1)?.split(' ')[0], '130000');
 });
 
+withRuntime('a rotation in two steps is logged', async ({ create, call, dir, until, warnings }) => {
+  const id = await create(`yes ${'x'.repeat(1000)} | head -n 13000`);
+  // The program that swaps files can't be written there now.
+  mkdirSync(join(dir, 'containers', id, 'exchange'));
+  await call({ call: 'start-container', id });
+  await until('a warning', () => warnings.some((line) => line.includes('rotated in two steps')));
+});
+
 withRuntime('while no peer lives output is bounded, and the newest is kept', async (runtime) => {
   const { dir, run, until } = runtime;
   const line = '-'.repeat(1000);
